@@ -87,7 +87,7 @@ linters:
       - path: integration/pg(server|bouncer)/
         linters: [errcheck]
       # testdb's functions are called with t by tests and read as such.
-      - path: integration/testdb/
+      - path: integration/harness/testdb/
         linters: [thelper]
       # The methods of pgx.Tx that only delegate are documented by pgx.
       - path: internal/handlertx/tx\.go

@@ -4,7 +4,7 @@
 SHIPPED := . cmd/txidem cmd/txidemvet contrib/http contrib/kafka contrib/nats contrib/otel contrib/rabbitmq \
 	contrib/redis contrib/redisstreams contrib/river contrib/sqs contrib/watermill
 MODULES := $(SHIPPED) cmd/txidem/test contrib/http/test contrib/otel/test contrib/river/test contrib/watermill/test \
-	integration integration/brokers integration/peers examples/payments
+	integration integration/contrib/brokers integration/contrib/peers examples/payments
 GOLANGCI_LINT := go run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0
 TESTS := test/unit test/integration test/cli test/vet test/otel test/brokers test/river test/watermill test/redis test/http \
 	test/example test/peers test/imports
@@ -48,7 +48,7 @@ test/otel: ## traces and metrics, contrib/otel; without prometheus and promtool 
 	cd contrib/otel/test && $(TEST) . && go test ./schema
 
 test/brokers: ## the adapters of message brokers, against real ones that are killed under load; what is not there is skipped
-	cd integration/brokers && $(TEST) ./...
+	cd integration/contrib/brokers && $(TEST) ./...
 
 test/river: ## the River workers, contrib/river, while workers are killed
 	cd contrib/river/test && $(TEST) .
@@ -63,7 +63,7 @@ test/example: ## the tests of the demo
 	cd examples/payments && $(TEST) ./...
 
 test/peers: ## the tests of the comparison with other libraries
-	cd integration/peers && $(TEST) ./...
+	cd integration/contrib/peers && $(TEST) ./...
 
 test/babelqueue: ## with the real code of BabelQueue's Go library (BABELQUEUE=/path/to/babelqueue-go)
 	integration/_babelqueue/run "$(BABELQUEUE)" -v
@@ -113,7 +113,7 @@ bench/retention: ## deliveries while 5 M expired records are removed; writes ben
 	cd integration && go run ./bench -retention 10000000 -json bench/retention.json $(ARGS)
 
 bench/peers: ## beside other libraries; writes peers/result.json (2 minutes; BABELQUEUE=/path/to/babelqueue-go adds that one)
-	integration/peers/run -json result.json $(ARGS)
+	integration/contrib/peers/run -json result.json $(ARGS)
 
 bench/otel: ## what traces and metrics add to a delivery; printed only
 	cd contrib/otel/test && go test -run '^$$' -bench . .

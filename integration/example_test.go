@@ -3,7 +3,7 @@ package integration
 import (
 	"testing"
 
-	"github.com/txidem/txidem-go/integration/readme"
+	"github.com/txidem/txidem-go/integration/harness/readme"
 )
 
 // The examples of the library's documentation run, and print what they say.

@@ -10,7 +10,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
 
-	"github.com/txidem/txidem-go/integration/await"
+	"github.com/txidem/txidem-go/integration/harness/await"
 	"github.com/txidem/txidem-go/txidem"
 )
 

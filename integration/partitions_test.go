@@ -13,7 +13,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
 
-	"github.com/txidem/txidem-go/integration/pgbouncer"
+	"github.com/txidem/txidem-go/integration/harness/pgbouncer"
 	"github.com/txidem/txidem-go/migrations"
 )
 

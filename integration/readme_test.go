@@ -7,8 +7,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/txidem/txidem-go/integration/readme"
-	"github.com/txidem/txidem-go/integration/testdb"
+	"github.com/txidem/txidem-go/integration/harness/readme"
+	"github.com/txidem/txidem-go/integration/harness/testdb"
 )
 
 // preamble declares what the handler of the README takes for granted.

@@ -10,8 +10,8 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
-	"github.com/txidem/txidem-go/integration/pgbouncer"
-	"github.com/txidem/txidem-go/integration/testdb"
+	"github.com/txidem/txidem-go/integration/harness/pgbouncer"
+	"github.com/txidem/txidem-go/integration/harness/testdb"
 )
 
 // core are the tests that must hold however a guard is plugged in. By themselves they run over a pool with pgx's defaults.

@@ -13,9 +13,9 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
 
-	"github.com/txidem/txidem-go/integration/await"
-	"github.com/txidem/txidem-go/integration/testdb"
-	"github.com/txidem/txidem-go/integration/tracing"
+	"github.com/txidem/txidem-go/integration/harness/await"
+	"github.com/txidem/txidem-go/integration/harness/testdb"
+	"github.com/txidem/txidem-go/integration/harness/tracing"
 	"github.com/txidem/txidem-go/txidem"
 )
 

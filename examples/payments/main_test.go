@@ -18,7 +18,7 @@ import (
 
 	"github.com/txidem/txidem-go/examples/payments/internal/demo"
 	"github.com/txidem/txidem-go/examples/payments/internal/worker"
-	"github.com/txidem/txidem-go/integration/pgserver"
+	"github.com/txidem/txidem-go/integration/harness/pgserver"
 )
 
 // envMain makes the test binary, and the workers that it starts as copies of itself, run the program.

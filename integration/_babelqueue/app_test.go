@@ -14,7 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"txidem.test/babelqueue/orders"
 
-	"github.com/txidem/txidem-go/integration/testdb"
+	"github.com/txidem/txidem-go/integration/harness/testdb"
 	"github.com/txidem/txidem-go/migrations"
 	"github.com/txidem/txidem-go/txidem"
 )

@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"txidem.test/babelqueue/orders"
 
-	"github.com/txidem/txidem-go/integration/testdb"
+	"github.com/txidem/txidem-go/integration/harness/testdb"
 )
 
 const kills = 20

@@ -12,8 +12,8 @@ import (
 	"github.com/stretchr/testify/require"
 	"txidem.test/babelqueue/orders"
 
-	"github.com/txidem/txidem-go/integration/await"
-	"github.com/txidem/txidem-go/integration/testdb"
+	"github.com/txidem/txidem-go/integration/harness/await"
+	"github.com/txidem/txidem-go/integration/harness/testdb"
 	"github.com/txidem/txidem-go/txidem"
 	"github.com/txidem/txidem-go/txidem/envelope"
 )

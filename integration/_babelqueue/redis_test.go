@@ -8,7 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/txidem/txidem-go/integration/await"
+	"github.com/txidem/txidem-go/integration/harness/await"
 )
 
 // startRedis starts a server that ends with the test, and returns its URL.

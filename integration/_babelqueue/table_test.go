@@ -8,7 +8,7 @@ import (
 	postgres "github.com/babelqueue/babelqueue-go/idempotency-postgres"
 	"github.com/stretchr/testify/require"
 
-	"github.com/txidem/txidem-go/integration/testdb"
+	"github.com/txidem/txidem-go/integration/harness/testdb"
 	"github.com/txidem/txidem-go/txidem"
 )
 

@@ -11,7 +11,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	"txidem.test/babelqueue/orders"
 
-	"github.com/txidem/txidem-go/integration/child"
+	"github.com/txidem/txidem-go/integration/harness/child"
 )
 
 // These make this test binary a worker of the example, on that database and that Redis.

@@ -13,7 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/txidem/txidem-go/integration/bench/cputime"
-	"github.com/txidem/txidem-go/integration/testdb"
+	"github.com/txidem/txidem-go/integration/harness/testdb"
 )
 
 func TestMain(m *testing.M) { testdb.Main(m, testdb.Config{}) }

@@ -9,7 +9,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/txidem/txidem-go/integration/pgserver"
+	"github.com/txidem/txidem-go/integration/harness/pgserver"
 )
 
 // cluster is a Citus: a coordinator, which has no records itself, and its workers.

@@ -12,8 +12,8 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
-	"github.com/txidem/txidem-go/integration/await"
-	"github.com/txidem/txidem-go/integration/testdb"
+	"github.com/txidem/txidem-go/integration/harness/await"
+	"github.com/txidem/txidem-go/integration/harness/testdb"
 	"github.com/txidem/txidem-go/txidem"
 )
 

@@ -4,7 +4,7 @@ import (
 	"os"
 	"testing"
 
-	"github.com/txidem/txidem-go/integration/testdb"
+	"github.com/txidem/txidem-go/integration/harness/testdb"
 )
 
 func TestMain(m *testing.M) {

@@ -11,7 +11,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
 
-	"github.com/txidem/txidem-go/integration/tracing"
+	"github.com/txidem/txidem-go/integration/harness/tracing"
 	"github.com/txidem/txidem-go/internal/pgproxy"
 	"github.com/txidem/txidem-go/txidem"
 )

@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
-	"github.com/txidem/txidem-go/integration/await"
+	"github.com/txidem/txidem-go/integration/harness/await"
 	"github.com/txidem/txidem-go/txidem"
 )
 

@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/txidem/txidem-go/integration/await"
+	"github.com/txidem/txidem-go/integration/harness/await"
 	"github.com/txidem/txidem-go/txidem"
 )
 

@@ -11,7 +11,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
 
-	"github.com/txidem/txidem-go/integration/pgserver"
+	"github.com/txidem/txidem-go/integration/harness/pgserver"
 	"github.com/txidem/txidem-go/txidem"
 )
 

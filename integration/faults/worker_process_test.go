@@ -9,7 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/txidem/txidem-go/integration/child"
+	"github.com/txidem/txidem-go/integration/harness/child"
 )
 
 // workerProcess is a worker of its own: a child of this test. It is used by one goroutine.

@@ -3,7 +3,7 @@ package txidemtest_test
 import (
 	"testing"
 
-	"github.com/txidem/txidem-go/integration/testdb"
+	"github.com/txidem/txidem-go/integration/harness/testdb"
 )
 
 func TestMain(m *testing.M) {

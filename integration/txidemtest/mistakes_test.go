@@ -14,7 +14,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
 
-	"github.com/txidem/txidem-go/integration/testdb"
+	"github.com/txidem/txidem-go/integration/harness/testdb"
 	"github.com/txidem/txidem-go/txidem"
 	"github.com/txidem/txidem-go/txidemtest"
 )

@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/txidem/txidem-go/integration/pgserver"
+	"github.com/txidem/txidem-go/integration/harness/pgserver"
 	"github.com/txidem/txidem-go/migrations"
 	"github.com/txidem/txidem-go/txidem"
 	"github.com/txidem/txidem-go/txidem/envelope"

@@ -14,7 +14,7 @@ import (
 	goredis "github.com/redis/go-redis/v9"
 
 	redisstore "github.com/txidem/txidem-go/contrib/redis"
-	"github.com/txidem/txidem-go/integration/pgserver"
+	"github.com/txidem/txidem-go/integration/harness/pgserver"
 	"github.com/txidem/txidem-go/migrations"
 	"github.com/txidem/txidem-go/txidem"
 )

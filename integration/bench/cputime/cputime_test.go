@@ -10,9 +10,9 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
 
-	"github.com/txidem/txidem-go/integration/await"
 	"github.com/txidem/txidem-go/integration/bench/cputime"
-	"github.com/txidem/txidem-go/integration/testdb"
+	"github.com/txidem/txidem-go/integration/harness/await"
+	"github.com/txidem/txidem-go/integration/harness/testdb"
 )
 
 func TestMain(m *testing.M) { testdb.Main(m, testdb.Config{}) }

@@ -12,7 +12,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/txidem/txidem-go/integration/child"
+	"github.com/txidem/txidem-go/integration/harness/child"
 )
 
 const (

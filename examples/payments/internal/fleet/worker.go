@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/txidem/txidem-go/examples/payments/internal/worker"
-	"github.com/txidem/txidem-go/integration/child"
+	"github.com/txidem/txidem-go/integration/harness/child"
 )
 
 // Worker is one child process.

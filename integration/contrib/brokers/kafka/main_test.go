@@ -1,0 +1,18 @@
+package test
+
+import (
+	"context"
+	"testing"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/txidem/txidem-go/integration/harness/testdb"
+	"github.com/txidem/txidem-go/migrations"
+)
+
+func TestMain(m *testing.M) {
+	testdb.Main(m, testdb.Config{Setup: func(ctx context.Context, conn *pgx.Conn) error {
+		_, err := migrations.Apply(ctx, conn, nil)
+		return err
+	}})
+}

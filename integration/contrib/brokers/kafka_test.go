@@ -1,0 +1,105 @@
+package brokers
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	kafkatx "github.com/txidem/txidem-go/contrib/kafka"
+	"github.com/txidem/txidem-go/integration/harness/kafkaserver"
+)
+
+func TestKafka(t *testing.T) { run(t, "kafka", &kafkaBroker{}) }
+
+// kafkaPartitions are many: each waits for a message of its own that is slow, or fails.
+const kafkaPartitions = 3 * workers * workerConcurrency
+
+// consumeKafka gets the topic's name behind the address. It is the group's too. A worker that replaces another one takes
+// over its partitions, by its InstanceID. Without one kfake, which is unlike Kafka in that, takes the others for dead that
+// wait until the group knows of the end of the first.
+func consumeKafka(ctx context.Context, address string, handle func(context.Context, message) error) error {
+	address, topic, _ := strings.Cut(address, "/")
+	return kafkatx.Consume(ctx, []kgo.Opt{
+		kgo.SeedBrokers(address),
+		kgo.ConsumerGroup(topic),
+		kgo.ConsumeTopics(topic),
+		kgo.InstanceID(os.Getenv(envPlace)),
+		kgo.AlwaysRetryEOF(), // which a broker that is being killed answers
+	}, kafkatx.JSON(handle), &kafkatx.Config{DeadLetter: kafkaDead(topic), Concurrency: workerConcurrency})
+}
+
+func kafkaDead(topic string) string { return topic + ".dead" }
+
+type kafkaBroker struct {
+	server *kafkaserver.Server
+	client *kgo.Client
+	admin  *kadm.Client
+	topic  string
+}
+
+func (b *kafkaBroker) start(t *testing.T) {
+	t.Helper()
+	if b.server != nil {
+		b.server.Restart()
+		return
+	}
+	b.server = kafkaserver.Start(t)
+	b.topic = b.server.Name("charges")
+	client, err := kgo.NewClient(kgo.SeedBrokers(b.server.Address()), kgo.AlwaysRetryEOF())
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(client.Close)
+	b.client, b.admin = client, kadm.NewClient(client)
+	for topic, partitions := range map[string]int32{b.topic: kafkaPartitions, kafkaDead(b.topic): 1} {
+		if _, err := b.admin.CreateTopic(t.Context(), partitions, -1, nil, topic); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+func (b *kafkaBroker) kill() { b.server.Kill() }
+
+func (b *kafkaBroker) address() string { return b.server.Address() + "/" + b.topic }
+
+func (b *kafkaBroker) publish(ctx context.Context, bodies [][]byte) error {
+	records := make([]*kgo.Record, len(bodies))
+	for i, body := range bodies {
+		records[i] = &kgo.Record{Topic: b.topic, Key: fmt.Append(nil, i), Value: body}
+	}
+	return b.client.ProduceSync(ctx, records...).FirstErr()
+}
+
+func (b *kafkaBroker) left(ctx context.Context) (int, error) {
+	lags, err := b.admin.Lag(ctx, b.topic)
+	if shards := (&kadm.ShardErrors{}); errors.As(err, &shards) {
+		return messages, nil // a connection from before the broker was killed: nothing is known, and the next one is new
+	} else if err != nil {
+		return 0, err
+	}
+	return int(lags[b.topic].Lag.Total()), lags.Error()
+}
+
+func (b *kafkaBroker) parked(ctx context.Context) ([][]byte, error) {
+	ends, err := b.admin.ListEndOffsets(ctx, kafkaDead(b.topic))
+	if err != nil {
+		return nil, err
+	}
+	end, _ := ends.Lookup(kafkaDead(b.topic), 0)
+	b.client.AddConsumeTopics(kafkaDead(b.topic))
+	var bodies [][]byte
+	for int64(len(bodies)) < end.Offset {
+		fetches := b.client.PollFetches(ctx)
+		if err := fetches.Err(); err != nil {
+			return nil, err
+		}
+		fetches.EachRecord(func(r *kgo.Record) { bodies = append(bodies, r.Value) })
+	}
+	return bodies, end.Err
+}

@@ -1,0 +1,53 @@
+package test
+
+import (
+	"net"
+	"time"
+
+	amqp "github.com/rabbitmq/amqp091-go"
+	"github.com/stretchr/testify/require"
+
+	"github.com/txidem/txidem-go/integration/harness/await"
+)
+
+// Why the adapter refuses a connection that recovers by itself: an ack that comes after the recovery is for whatever message
+// has the number now.
+func testRecoveryLosesMessages(q *queue) {
+	q.t.Helper()
+	q.classic()
+	sockets := make(chan net.Conn, 10)
+	conn, err := amqp.DialConfig(q.server.URL(), amqp.Config{
+		Dial: func(network, addr string) (net.Conn, error) {
+			socket, err := amqp.DefaultDial(time.Minute)(network, addr)
+			sockets <- socket
+			return socket, err
+		},
+		Recovery: &amqp.Recovery{
+			ReconnectionConfig: &amqp.ReconnectionConfig{MaxRetryCount: 10, RetryInterval: 2 * time.Second},
+		},
+	})
+	require.NoError(q.t, err)
+	channel, err := conn.Channel()
+	require.NoError(q.t, err)
+	require.NoError(q.t, channel.Qos(1, 0, false))
+	messages, err := channel.Consume(q.name, "", false, false, false, false, nil)
+	require.NoError(q.t, err)
+
+	q.publish("slow")
+	slow := <-messages
+	require.NoError(q.t, (<-sockets).Close())
+	await.Until(q.t, "a redelivery to somebody else", func() bool {
+		msg, ok, err := q.channel.Get(q.name, false)
+		require.NoError(q.t, err)
+		if ok {
+			require.NoError(q.t, msg.Ack(false))
+		}
+		return ok
+	})
+	q.publish("lost")
+	require.Equal(q.t, "lost", string((<-messages).Body))
+	require.NoError(q.t, slow.Ack(false))
+	require.NoError(q.t, conn.Close()) // the worker dies before it has processed the second message
+	await.Until(q.t, "no consumer", func() bool { return q.state(q.name).Consumers == 0 })
+	require.Zero(q.t, q.state(q.name).Messages, "it would be back by now")
+}

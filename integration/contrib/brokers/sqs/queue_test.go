@@ -1,0 +1,169 @@
+package test
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/aws/aws-sdk-go-v2/service/sqs"
+	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
+	"github.com/aws/smithy-go/middleware"
+	"github.com/stretchr/testify/require"
+
+	sqstx "github.com/txidem/txidem-go/contrib/sqs"
+	"github.com/txidem/txidem-go/integration/harness/await"
+	"github.com/txidem/txidem-go/integration/harness/sqsserver"
+)
+
+type attributes = map[string]string
+
+// queue is a queue with another one for dead letters, on a server of this test's own.
+type queue struct {
+	t         *testing.T
+	server    *sqsserver.Server
+	client    *sqs.Client
+	url, dead string
+}
+
+// newQueue makes a queue with these attributes, and a short VisibilityTimeout unless they have one.
+func newQueue(t *testing.T, with attributes) *queue {
+	t.Helper()
+	server := sqsserver.Start(t)
+	q := &queue{t: t, server: server, client: sqsserver.Connect(server.URL())}
+	all := attributes{"VisibilityTimeout": "2", "ReceiveMessageWaitTimeSeconds": "1"}
+	for name, value := range with {
+		all[name] = value
+	}
+	q.url = q.create("charges", all)
+	q.dead = q.create("dead", attributes{"FifoQueue": all["FifoQueue"]})
+	return q
+}
+
+func (q *queue) create(name string, with attributes) string {
+	q.t.Helper()
+	name = fmt.Sprintf("txidem-%s-%d", name, time.Now().UnixNano())
+	if with["FifoQueue"] == "true" {
+		name += ".fifo"
+	} else {
+		delete(with, "FifoQueue")
+	}
+	out, err := q.client.CreateQueue(q.t.Context(), &sqs.CreateQueueInput{QueueName: &name, Attributes: with})
+	require.NoError(q.t, err)
+	q.t.Cleanup(func() {
+		_, _ = q.client.DeleteQueue(context.Background(), &sqs.DeleteQueueInput{QueueUrl: out.QueueUrl})
+	})
+	return *out.QueueUrl
+}
+
+// intercept has f see every request, and what becomes of it.
+func (q *queue) intercept(
+	f func(context.Context, middleware.InitializeInput, middleware.InitializeHandler) (
+		middleware.InitializeOutput, middleware.Metadata, error),
+) {
+	q.client = sqs.New(q.client.Options(), func(o *sqs.Options) {
+		o.APIOptions = append(o.APIOptions, func(stack *middleware.Stack) error {
+			return stack.Initialize.Add(middleware.InitializeMiddlewareFunc("test", f), middleware.Before)
+		})
+	})
+}
+
+// redrive has SQS move messages to the queue of dead letters that were received so often.
+func (q *queue) redrive(maxReceiveCount int) {
+	q.t.Helper()
+	policy := fmt.Sprintf(`{"deadLetterTargetArn":%q,"maxReceiveCount":%d}`, q.attributes(q.dead)["QueueArn"], maxReceiveCount)
+	q.set("RedrivePolicy", policy)
+}
+
+func (q *queue) set(name, value string) {
+	q.t.Helper()
+	_, err := q.client.SetQueueAttributes(q.t.Context(), &sqs.SetQueueAttributesInput{
+		QueueUrl: &q.url, Attributes: attributes{name: value},
+	})
+	require.NoError(q.t, err)
+}
+
+func (q *queue) attributes(url string) attributes {
+	q.t.Helper()
+	out, err := q.client.GetQueueAttributes(q.t.Context(), &sqs.GetQueueAttributesInput{
+		QueueUrl: &url, AttributeNames: []types.QueueAttributeName{types.QueueAttributeNameAll},
+	})
+	require.NoError(q.t, err)
+	return out.Attributes
+}
+
+// send sends messages. What is before a colon is the group of a FIFO queue.
+func (q *queue) send(bodies ...string) {
+	q.t.Helper()
+	for _, body := range bodies {
+		msg := &sqs.SendMessageInput{QueueUrl: &q.url, MessageBody: &body}
+		if strings.HasSuffix(q.url, ".fifo") {
+			group, _, _ := strings.Cut(body, ":")
+			msg.MessageGroupId, msg.MessageDeduplicationId = &group, &body
+		}
+		_, err := q.client.SendMessage(q.t.Context(), msg)
+		require.NoError(q.t, err)
+	}
+}
+
+// receive waits for a message, as somebody without the adapter.
+func (q *queue) receive(url string) types.Message {
+	q.t.Helper()
+	var messages []types.Message
+	await.Until(q.t, "a message", func() bool {
+		out, err := q.client.ReceiveMessage(q.t.Context(), &sqs.ReceiveMessageInput{
+			QueueUrl: &url, WaitTimeSeconds: 1, MessageAttributeNames: []string{"All"},
+			MessageSystemAttributeNames: []types.MessageSystemAttributeName{types.MessageSystemAttributeNameAll},
+		})
+		require.NoError(q.t, err)
+		messages = out.Messages
+		return len(messages) > 0
+	})
+	return messages[0]
+}
+
+func (q *queue) delete(url string, msg types.Message) {
+	q.t.Helper()
+	_, err := q.client.DeleteMessage(q.t.Context(), &sqs.DeleteMessageInput{QueueUrl: &url, ReceiptHandle: msg.ReceiptHandle})
+	require.NoError(q.t, err)
+}
+
+// consume runs the adapter until stop is called, which returns what Consume does. cfg may be empty.
+func (q *queue) consume(handle sqstx.Handler, cfg sqstx.Config) (stop func() error) {
+	q.t.Helper()
+	if cfg.DeadLetter == "" && q.attributes(q.url)["RedrivePolicy"] == "" {
+		cfg.DeadLetter = q.dead
+	}
+	cfg.Logger = slog.New(slog.DiscardHandler)
+	ctx, cancel := context.WithCancel(q.t.Context())
+	ended := make(chan error, 1)
+	go func() { ended <- sqstx.Consume(ctx, q.client, q.url, handle, &cfg) }()
+	stop = func() error {
+		cancel()
+		err := <-ended
+		ended <- err
+		return err
+	}
+	q.t.Cleanup(func() { _ = stop() })
+	return stop
+}
+
+// left returns how many messages are not deleted.
+func (q *queue) left(url string) int {
+	q.t.Helper()
+	left, all := 0, q.attributes(url)
+	for _, state := range []string{"", "Delayed", "NotVisible"} {
+		n, err := strconv.Atoi(all["ApproximateNumberOfMessages"+state])
+		require.NoError(q.t, err)
+		left += n
+	}
+	return left
+}
+
+func (q *queue) settled() {
+	q.t.Helper()
+	await.Until(q.t, "an empty queue", func() bool { return q.left(q.url) == 0 })
+}

@@ -1,0 +1,63 @@
+package cli
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/txidem/txidem-go/txidem"
+)
+
+func TestImportOfBabelQueue(t *testing.T) {
+	t.Parallel()
+	l := newLedger(t)
+	cli := on(l.db)
+	cli.ok(t, "migrate", "up", "--babelqueue", "--table", "babelqueue_idempotency")
+	_, err := l.pool.Exec(t.Context(), `INSERT INTO babelqueue_idempotency (message_id, created_at, expires_at) VALUES
+		('live', now(), now() + interval '30 days'), ('for ever', now(), NULL),
+		('gone', now() - interval '40 days', now() - interval '10 days')`)
+	require.NoError(t, err)
+	theirs := cli
+	theirs.env = append(theirs.env, "TXIDEM_TABLE=babelqueue_idempotency")
+	assert.Equal(t, "seen", theirs.object(t, 0, "seen", "--consumer", "ledger", "live")["verdict"])
+	assert.Contains(t, theirs.ok(t, "stats"), "all")
+
+	args := []string{"import", "--former", "babelqueue_idempotency", "--consumer", "ledger", "--retention", "ledger=30d"}
+	assert.Equal(t, "2 live records in the former table\n", cli.ok(t, append(args, "--dry-run")...))
+	assert.Empty(t, l.records(t))
+	assert.Equal(t, "2 records copied, 0 left\n", cli.ok(t, args...))
+	assert.Equal(t, []string{"for ever", "live"}, l.records(t))
+	assert.False(t, l.process(t, "live"), "it is a duplicate now")
+
+	assert.Contains(t, theirs.ok(t, "sweep"), "1 record removed")
+	r := cli.run(t, "import", "--former", "babelqueue", "--consumer", "ledger", "--retention", "ledger=0")
+	assert.Equal(t, 5, r.code)
+	assert.Contains(t, r.errOut, `there is no table "babelqueue"`)
+}
+
+func TestImportIntoPartitions(t *testing.T) {
+	t.Parallel()
+	l := newLedger(t)
+	const id = "019b0000-0000-7000-8000-000000000000" // 2025-12-08
+	l.process(t, id)
+	l.process(t, "without a time")
+	cli := on(l.db)
+	cli.env = append(cli.env, "TXIDEM_RETENTION=ledger=1000d", "TXIDEM_TABLE=parted", "TXIDEM_PARTITION_BY=month")
+	cli.ok(t, "migrate", "up")
+	cli.ok(t, "maintain")
+	args := []string{"import", "--former", "txidem_messages", "--consumer", "ledger"}
+	r := cli.run(t, args...)
+	assert.Equal(t, 2, r.code)
+	assert.Contains(t, r.errOut, "--id-time has to say it")
+	answer := cli.object(t, 1, append(args, "--id-time", "uuidv7")...)
+	assert.EqualValues(t, 1, answer["copied"])
+	assert.EqualValues(t, 1, answer["left"])
+	guard, err := txidem.New(l.pool, &txidem.Config{
+		Consumer: "ledger", Table: "parted", Layout: txidem.LayoutPartitioned, MessageTime: txidem.TimeOfUUIDv7,
+	})
+	require.NoError(t, err)
+	seen, err := guard.Seen(t.Context(), id)
+	require.NoError(t, err)
+	assert.True(t, seen)
+}

@@ -1,0 +1,41 @@
+package cli
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/txidem/txidem-go/integration/harness/await"
+	"github.com/txidem/txidem-go/migrations"
+)
+
+// Two operators take back the second step at once: one does, and the other does not go on to the first, which is the table.
+func TestTwoTakeBackAStep(t *testing.T) {
+	t.Parallel()
+	db, pool := migrated(t, nil)
+	_, err := migrations.Down(t.Context(), pool, nil)
+	require.NoError(t, err)
+	handler, err := pool.Begin(t.Context())
+	require.NoError(t, err)
+	defer handler.Rollback(t.Context()) //nolint:errcheck // it only has to end
+	_, err = handler.Exec(t.Context(), `LOCK TABLE txidem_messages IN ROW EXCLUSIVE MODE`)
+	require.NoError(t, err)
+
+	codes := make(chan int)
+	for range 2 {
+		go func() { codes <- on(db).run(t, "migrate", "down", "--lock-timeout", "1m").code }()
+	}
+	await.Until(t, "one that waits for the other", func() bool {
+		var one bool // waits for the other, which waits for the handler
+		err := pool.QueryRow(t.Context(), `SELECT EXISTS (SELECT FROM pg_locks WHERE locktype = 'advisory' AND NOT granted
+			AND database = (SELECT oid FROM pg_database WHERE datname = current_database()))`).Scan(&one)
+		return err == nil && one
+	})
+	require.NoError(t, handler.Rollback(t.Context()))
+	assert.Equal(t, []int{0, 6}, slices.Sorted(slices.Values([]int{<-codes, <-codes})))
+	state, err := migrations.Status(t.Context(), pool, nil)
+	require.NoError(t, err)
+	assert.Equal(t, 1, state.Current)
+}

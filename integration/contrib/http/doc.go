@@ -1,0 +1,2 @@
+// Package http tests the Idempotency-Key middleware against PostgreSQL, with common routers.
+package http

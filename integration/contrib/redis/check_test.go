@@ -1,0 +1,57 @@
+package redis
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	redisstore "github.com/txidem/txidem-go/contrib/redis"
+)
+
+func TestCheck(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		args []string
+		want []string
+	}{
+		"append-only file": {args: []string{"--appendonly", "yes", "--save", ""}},
+		"snapshots":        {args: []string{"--save", "3600 1"}},
+		"evicts any key": {
+			args: []string{"--maxmemory-policy", "allkeys-lru"}, want: []string{`maxmemory-policy is "allkeys-lru"`},
+		},
+		"evicts keys that expire": {
+			args: []string{"--maxmemory-policy", "volatile-ttl"}, want: []string{`maxmemory-policy is "volatile-ttl"`},
+		},
+		"nothing is kept": {args: []string{"--save", ""}, want: []string{"neither appendonly nor save"}},
+		"no CONFIG": {
+			args: []string{"--save", "", "--rename-command", "CONFIG", ""}, want: []string{"snapshots cannot be read"},
+		},
+		"all of it": {
+			args: []string{"--save", "", "--maxmemory-policy", "allkeys-random", "--replicaof", "127.0.0.1 1"},
+			want: []string{`maxmemory-policy is "allkeys-random"`, "the server is a replica", "neither appendonly nor save"},
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			err := newStore(t, startServer(t, c.args...).client(), redisstore.Config{}).Check(t.Context())
+			if c.want == nil {
+				require.NoError(t, err)
+				return
+			}
+			require.Error(t, err)
+			lines := strings.Split(err.Error(), "\n")
+			require.Len(t, lines, len(c.want), "one line for each finding: %v", err)
+			for i, want := range c.want {
+				require.Contains(t, lines[i], want)
+			}
+		})
+	}
+}
+
+func TestCheckWithoutAServer(t *testing.T) {
+	t.Parallel()
+	srv := startServer(t)
+	srv.kill()
+	require.ErrorContains(t, newStore(t, srv.client(), redisstore.Config{}).Check(t.Context()), "read INFO")
+}

@@ -1,0 +1,2 @@
+// Package river tests the River workers against PostgreSQL.
+package river

@@ -1,0 +1,2 @@
+// Package watermill tests the Watermill adapter against PostgreSQL.
+package watermill
