@@ -46,6 +46,11 @@ type DeliveryEvent struct {
 	Claim, Handler, Total time.Duration
 }
 
+// Delivery is the former name of [DeliveryEvent].
+//
+// Deprecated: Use [DeliveryEvent].
+type Delivery = DeliveryEvent
+
 // SlogObserver logs every delivery to l: what was processed, claimed or a duplicate at debug level, copies in flight at info
 // level, messages without an id and ids that could not be remembered at warning level, other errors at error level. Ids of
 // more than 64 bytes are cut.

@@ -56,3 +56,14 @@ func TestOutcomeZeroValueIsNone(t *testing.T) {
 		require.NotEqual(t, "none", o.String())
 	}
 }
+
+func TestObserverAcceptsDeprecatedDelivery(t *testing.T) {
+	t.Parallel()
+	var got Delivery
+	observer := WithObserver(func(_ context.Context, d Delivery) { got = d })
+	handle := WrapSeen(&MemoryStore{}, func(id string) string { return id },
+		func(context.Context, string) error { return nil }, observer)
+	require.NoError(t, handle(t.Context(), "m"))
+	require.Equal(t, "m", got.ID)
+	require.Equal(t, Processed, got.Outcome)
+}

@@ -90,7 +90,7 @@ func decodeEnvelope(top object) (Envelope, error) {
 		Meta:       meta,
 		Attempts:   r.count("attempts"),
 		DeadLetter: letter,
-		unknown:    top.unknown,
+		unknown:    unknown(top.unknown),
 	}
 	if r.err != nil {
 		return Envelope{}, r.err
@@ -113,7 +113,7 @@ func decodeMeta(top object) (Meta, error) {
 		Queue:         r.text("queue"),
 		Lang:          r.text("lang"),
 		CreatedAt:     r.millis("created_at"),
-		unknown:       members.unknown,
+		unknown:       unknown(members.unknown),
 	}
 	return m, r.err
 }
@@ -136,7 +136,7 @@ func decodeDeadLetter(top object) (*DeadLetter, error) {
 		OriginalQueue: r.text("original_queue"),
 		Attempts:      r.count("attempts"),
 		Lang:          r.text("lang"),
-		unknown:       members.unknown,
+		unknown:       unknown(members.unknown),
 	}
 	return d, r.err
 }

@@ -31,7 +31,7 @@ type Envelope struct {
 	// DeadLetter is nil unless the message was dead-lettered.
 	DeadLetter *DeadLetter
 
-	unknown *unknown
+	unknown unknown
 }
 
 // ID returns Meta.ID verbatim; it is empty when the message has none. The method expression Envelope.ID is a
@@ -73,7 +73,7 @@ type Meta struct {
 	// CreatedAt is the time of production in Unix milliseconds; 0 where it is missing. Never negative after Decode.
 	CreatedAt int64 `json:"created_at"`
 
-	unknown *unknown
+	unknown unknown
 }
 
 // CreatedTime returns CreatedAt as a time in UTC, and the zero Time when CreatedAt is 0.
@@ -107,5 +107,5 @@ type DeadLetter struct {
 	// Lang is the language tag of the consumer that dead-lettered the message; empty where it is missing.
 	Lang string `json:"lang,omitempty"`
 
-	unknown *unknown
+	unknown unknown
 }

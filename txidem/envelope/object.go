@@ -12,19 +12,17 @@ import (
 type object struct {
 	path    string
 	members map[string]json.RawMessage
-	unknown *unknown // nil when there is none
+	unknown []byte
 }
 
 // keep keeps a member of the object.
-func (o *object) keep(key string, value json.RawMessage, known []string) {
+func (o *object) keep(key string, value json.RawMessage, known []string) (err error) {
 	if slices.Contains(known, key) {
 		o.members[key] = value
-		return
+		return nil
 	}
-	if o.unknown == nil {
-		o.unknown = new(unknown)
-	}
-	*o.unknown = append(*o.unknown, member{key, value})
+	o.unknown, err = appendMember(o.unknown, key, value)
+	return err
 }
 
 // member returns a member's raw value. A member that is null counts as missing.
@@ -55,6 +53,9 @@ func readObject(path string, raw []byte, known []string) (object, error) {
 	seen := make(map[string]bool)
 	for dec.More() {
 		key, value, err := readMember(dec)
+		if err == nil {
+			err = o.keep(key, value, known)
+		}
 		if err != nil {
 			return object{}, &Error{Kind: ErrMalformed, Field: path, Cause: err, Detail: "a member cannot be read"}
 		}
@@ -62,7 +63,6 @@ func readObject(path string, raw []byte, known []string) (object, error) {
 			return object{}, err
 		}
 		seen[key] = true
-		o.keep(key, value, known)
 	}
 	return o, nil
 }

@@ -3,38 +3,32 @@ package envelope
 import (
 	"bytes"
 	"encoding/json"
+	"fmt"
 )
 
-// unknown holds the members of an object that this package does not know, in the order of the body. It is not changed once
-// Decode has returned, so that copies of an Envelope can share it.
-type unknown []member
+// unknown holds the members of an object that this package does not know, in the order of the body, as compact JSON with a
+// comma before each. It is a string so that Meta and DeadLetter compare by value.
+type unknown string
 
-type member struct {
-	key   string
-	value json.RawMessage
+// appendMember appends a member in the format of unknown.
+func appendMember(members []byte, key string, value json.RawMessage) ([]byte, error) {
+	quoted, err := marshalText(key)
+	if err != nil {
+		return nil, err
+	}
+	buf := bytes.NewBuffer(fmt.Appendf(members, ",%s:", quoted))
+	err = json.Compact(buf, value)
+	return buf.Bytes(), err
 }
 
 // withUnknown writes an object of this package, and behind its own members those that it does not know.
-func withUnknown(known any, more *unknown) (json.RawMessage, error) {
+func withUnknown(known any, more unknown) (json.RawMessage, error) {
 	own, err := marshalText(known)
-	if err != nil || more == nil {
-		return own, err
+	if err != nil {
+		return nil, err
 	}
-	object := bytes.NewBuffer(bytes.TrimSuffix(own, []byte("}"))) // never empty: every object here has members of its own
-	for _, m := range *more {
-		key, err := marshalText(m.key)
-		if err != nil {
-			return nil, err
-		}
-		object.WriteByte(',')
-		object.Write(key)
-		object.WriteByte(':')
-		if err := json.Compact(object, m.value); err != nil {
-			return nil, err
-		}
-	}
-	object.WriteByte('}')
-	return object.Bytes(), nil
+	open := bytes.TrimSuffix(own, []byte("}")) // never empty: every object here has members of its own
+	return append(open, more+"}"...), nil
 }
 
 // marshalText is json.Marshal without its escapes for HTML.

@@ -115,3 +115,17 @@ func requireUnknownKept(t *testing.T, body, encoded []byte) {
 	letter := []string{"reason", "error", "exception", "failed_at", "original_queue", "attempts", "lang"}
 	require.Equal(t, unknownIn(t, before["dead_letter"], letter...), unknownIn(t, after["dead_letter"], letter...))
 }
+
+// Meta and DeadLetter compare by value, so they work as map keys whatever the producer adds.
+func TestUnknownMembersCompareByValue(t *testing.T) {
+	t.Parallel()
+	decode := func(value string) envelope.Envelope {
+		e, err := envelope.Decode([]byte(`{"job":"u","meta":{"schema_version":1,"x":` + value + `},"dead_letter":{"x":` + value + `}}`))
+		require.NoError(t, err)
+		return e
+	}
+	first, again, other := decode("[1]"), decode("[ 1 ]"), decode("[2]")
+	assert.True(t, first.Meta == again.Meta)
+	assert.True(t, *first.DeadLetter == *again.DeadLetter)
+	assert.False(t, first.Meta == other.Meta)
+}
