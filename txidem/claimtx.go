@@ -6,6 +6,8 @@ import (
 	"errors"
 
 	"github.com/jackc/pgx/v5"
+
+	"github.com/txidem/txidem-go/internal/claimprobe"
 )
 
 // ClaimTx claims the message id in a transaction that the caller owns: a unit of work, the transaction of a River worker,
@@ -14,6 +16,7 @@ import (
 // With Claimed the message is new: do its work in the same transaction and commit. With Duplicate it was processed before:
 // skip the work; the transaction is as usable as before. With Unguarded the id is empty: do the work. After an error the
 // caller must roll back: the transaction may be aborted. Claim and work belong in the same savepoint, if there is one.
+// The outcome is never Processed, because nothing is committed yet.
 //
 // lock_timeout is as before when ClaimTx returns a nil error. A wait for a copy in flight is bounded by
 // [Config.InFlightWait]; under REPEATABLE READ and SERIALIZABLE a copy in flight is an error with SQLSTATE 40001 instead:
@@ -53,7 +56,7 @@ func (g *Guard) join(ctx context.Context, id string, opts []Option, query queryR
 	}
 	e := g.delivery(id)
 	o := collect(g.cfg.Observer, opts)
-	return o.observer.observe(ctx, &e.DeliveryEvent, func() (Outcome, error) {
+	outcome, err := o.observer.observe(ctx, &e.DeliveryEvent, func() (Outcome, error) {
 		m := message{id: id}
 		claiming, claim := e.begin(ctx, StepClaim, &e.Claim)
 		defer claim.unfinished()
@@ -62,6 +65,10 @@ func (g *Guard) join(ctx context.Context, id string, opts []Option, query queryR
 		e.TooOld = m.late
 		return outcomeOf(outcome, err)
 	})
+	if outcome == Claimed {
+		outcome = claimprobe.Outcome(ctx, outcome) // differs only under txidemtest.Break
+	}
+	return outcome, err
 }
 
 func (g *Guard) joinUnobserved(ctx context.Context, m *message, o *options, query queryRow) (Outcome, error) {

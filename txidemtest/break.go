@@ -28,6 +28,9 @@ import (
 // refuses the statement; a copy is delivered at the same time. The message is delivered again until it is acked, and once
 // more after that.
 //
+// If the first delivery calls ClaimTx or ClaimSQL and then fails or has no effect, Break checks whether the handler expects
+// [txidem.Processed] from them: it delivers up to four more messages, with a ctx that makes the claim return another outcome.
+//
 // Every statement is broken. The claim, COMMIT, and the first and the last statement of the handler get each fault before
 // they are carried out, after that, and around the answer. Any other gets each fault once, and one with the text of an
 // earlier one, as in a loop, a single fault.

@@ -61,7 +61,7 @@ func (b *breaker) undisturbed(ctx context.Context) *leak {
 	s := &shot{breaker: b, ctx: ctx, id: newID()}
 	before := b.effects()
 	if err := b.gather(s); err != nil {
-		return b.failed(err)
+		return b.firstFailed(ctx, err)
 	}
 	b.one = b.effects() - before
 	switch {
@@ -70,7 +70,7 @@ func (b *breaker) undisturbed(ctx context.Context) *leak {
 	case len(b.clean.sent) == 0:
 		return &leak{what: "a delivery has sent nothing that could be broken", mistake: b.clean.doubled()}
 	case b.one == 0:
-		return &leak{what: "a message was acked without an effect, and nothing had disturbed it", mistake: uncounted}
+		return b.firstSkipped(ctx)
 	}
 	if err := s.once(); err != nil {
 		return b.failed(fmt.Errorf("a copy of a processed message: %w", err))

@@ -3,7 +3,6 @@ package txidemtest
 import (
 	"context"
 	"slices"
-	"strings"
 	"time"
 )
 
@@ -43,7 +42,7 @@ func (e evidence) claim() int {
 
 // guarded reports whether a Guard began a transaction of the delivery: it marks those without a claim too.
 func (e evidence) guarded() bool {
-	return slices.ContainsFunc(e.sent, func(s statement) bool { return strings.Contains(s.text, "txidem.claim") })
+	return slices.ContainsFunc(e.sent, statement.marks)
 }
 
 // pipelined reports whether COMMIT travels with the statements of the handler, or each of them commits by itself.

@@ -1,6 +1,7 @@
 package txidemtest
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"strings"
@@ -104,6 +105,24 @@ func (b *breaker) failed(err error) *leak {
 		l.mistake = leftOpen
 	case errors.Is(err, txidem.ErrTxControl):
 		l.mistake = endsTransaction(b.trace.take())
+	}
+	return l
+}
+
+// firstFailed is the leak of a first delivery that returned an error.
+func (b *breaker) firstFailed(ctx context.Context, err error) *leak {
+	l := b.failed(err)
+	if l.cause == "" && !errors.Is(err, errNoReturn) && b.worksOnlyIfProcessed(ctx, b.trace.take()) {
+		l.mistake = expectsProcessed
+	}
+	return l
+}
+
+// firstSkipped is the leak of a first delivery that was acked without an effect.
+func (b *breaker) firstSkipped(ctx context.Context) *leak {
+	l := &leak{what: "a message was acked without an effect, and nothing had disturbed it", mistake: uncounted}
+	if b.worksOnlyIfProcessed(ctx, b.clean.sent) {
+		l.mistake = expectsProcessed
 	}
 	return l
 }

@@ -1,9 +1,6 @@
 package txidemtest
 
-import (
-	"slices"
-	"strings"
-)
+import "slices"
 
 // mistake is what a handler does wrong, and what to do about it.
 type mistake struct{ cause, next string }
@@ -31,6 +28,11 @@ var (
 	duplicateIgnored = mistake{
 		"the copy was found to be a duplicate, and the handler has worked on it all the same",
 		"look at what ClaimTx returns, and write nothing when that is txidem.Duplicate",
+	}
+	expectsProcessed = mistake{
+		"the handler does its work only if ClaimTx or ClaimSQL returns txidem.Processed, which they never do: " +
+			"a new message is txidem.Claimed",
+		"remove the comparison with txidem.Processed, and do the work unless the outcome is txidem.Duplicate",
 	}
 	otherID = mistake{
 		"the copy was claimed as a new message: its id is not the same at each delivery, or the Consumer of the Guard is not",
@@ -167,7 +169,7 @@ func (e evidence) beside(write, claim int) mistake {
 		return mistake{text + " goes by the pool, beside the transaction of the claim", useTx}
 	case open:
 		return mistake{text + " is committed before the message is remembered", useWrap}
-	case strings.Contains(of.text, "txidem.claim"): // which Remember does not set
+	case of.marks(): // Remember does not
 		return mistake{text + " comes after the transaction of the claim: from a goroutine that goes on", useTx}
 	default:
 		return mistake{text + " comes after the message was remembered", useWrap}

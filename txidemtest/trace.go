@@ -45,6 +45,9 @@ func (s statement) with(o statement) bool { return s.conn == o.conn && s.turn ==
 // claims reports whether the statement is the one with which a Guard claims or remembers a message.
 func (s statement) claims() bool { return sqlgen.IsClaim(s.text) }
 
+// marks reports whether the statement marks its transaction as one that a Guard began for a handler.
+func (s statement) marks() bool { return strings.Contains(s.text, "txidem.claim") }
+
 // looks reports whether the statement is a look for the record of a message, as a Guard does it when it could not claim one.
 func (s statement) looks() bool { return sqlgen.IsLook(s.text) }
 

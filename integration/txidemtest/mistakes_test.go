@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 
@@ -24,6 +25,31 @@ type world struct {
 	pool   *pgxpool.Pool // the test's own
 	mailed atomic.Int64
 	open   []pgx.Tx // what a handler has left behind
+	late   lateCharges
+}
+
+// lateCharges are goroutines that outlive their handler. The test decides when they write.
+type lateCharges struct {
+	release []chan struct{}
+	running sync.WaitGroup
+}
+
+func (l *lateCharges) start(ctx context.Context, pool *pgxpool.Pool, c charge) {
+	released := make(chan struct{})
+	l.release = append(l.release, released)
+	l.running.Go(func() {
+		<-released
+		_, _ = pool.Exec(ctx, insertCharge, c.ID)
+	})
+}
+
+// finish lets the goroutines write and waits for them.
+func (l *lateCharges) finish() {
+	for _, released := range l.release {
+		close(released)
+	}
+	l.release = nil
+	l.running.Wait()
 }
 
 func (w *world) charges(t *testing.T) func() int {
@@ -109,21 +135,33 @@ var handlerMistakes = map[string]mistake{
 		},
 		says: []string{"nothing had disturbed failed", "`COMMIT` ends the transaction that it is in"},
 	},
-	"a goroutine that goes on": {
+	"a goroutine that writes after the ack": {
+		deliver: func(w *world) deliver {
+			return wrap(func(ctx context.Context, _ pgx.Tx, c charge) error {
+				w.late.start(context.WithoutCancel(ctx), w.pool, c)
+				return nil
+			})
+		},
+		effects: func(w *world, t *testing.T) func() int {
+			return func() int {
+				defer w.late.finish()
+				return w.charges(t)()
+			}
+		},
+		says: []string{"acked before it had its effect", "a goroutine that goes on"},
+	},
+	"a goroutine that writes after the commit": {
 		deliver: func(*world) deliver {
 			return func(ctx context.Context, pool *pgxpool.Pool, id string) error {
-				returned := make(chan struct{})
-				defer close(returned)
+				var late lateCharges
+				defer late.finish()
 				return wrap(func(_ context.Context, _ pgx.Tx, c charge) error {
-					go func() {
-						<-returned
-						_, _ = pool.Exec(context.WithoutCancel(ctx), insertCharge, c.ID)
-					}()
+					late.start(ctx, pool, c)
 					return nil
 				})(ctx, pool, id)
 			}
 		},
-		says: []string{"a goroutine that goes on"},
+		says: []string{"comes after the transaction of the claim", "a goroutine that goes on"},
 	},
 	"a mail before the transaction": {
 		deliver: func(w *world) deliver {
@@ -238,23 +276,32 @@ func TestBreakFindsMistakes(t *testing.T) {
 	mistakes := maps.Clone(handlerMistakes)
 	maps.Copy(mistakes, consumerMistakes)
 	together(t, slices.Collect(maps.Keys(mistakes)), func(t *testing.T, name string) {
-		m, w := mistakes[name], &world{pool: testdb.New(t).Pool(t)}
-		effects := w.charges(t)
-		if m.effects != nil {
-			effects = m.effects(w, t)
-		}
-		r := &recorder{TB: t}
-		txidemtest.Break(r, w.pool, m.deliver(w), effects)
-		for _, tx := range w.open {
-			_ = tx.Rollback(t.Context()) // gives the connection back, so that its pool ends
-		}
-		said := strings.Join(r.failed, "\n")
-		t.Log(said)
-		for _, want := range m.says {
-			require.Contains(t, said, want)
-		}
-		if m.silent != "" {
-			require.NotContains(t, said, m.silent)
-		}
+		mistakes[name].require(t)
 	})
+}
+
+// require runs Break on the handler and checks its report.
+func (m mistake) require(t *testing.T) {
+	t.Helper()
+	w := &world{pool: testdb.New(t).Pool(t)}
+	effects := w.charges(t)
+	if m.effects != nil {
+		effects = m.effects(w, t)
+	}
+	r := &recorder{TB: t}
+	txidemtest.Break(r, w.pool, m.deliver(w), effects)
+	for _, tx := range w.open {
+		_ = tx.Rollback(t.Context()) // gives the connection back, so that its pool ends
+	}
+	said := strings.Join(r.failed, "\n")
+	t.Log(said)
+	for _, want := range m.says {
+		require.Contains(t, said, want)
+	}
+	if m.silent != "" {
+		require.NotContains(t, said, m.silent)
+	}
+	if !slices.Contains(m.says, expectsProcessed) {
+		require.NotContains(t, said, "txidem.Processed")
+	}
 }

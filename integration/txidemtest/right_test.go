@@ -17,6 +17,7 @@ import (
 	"github.com/jackc/pgx/v5/stdlib"
 	"github.com/stretchr/testify/require"
 
+	"github.com/txidem/txidem-go/integration/harness/need"
 	"github.com/txidem/txidem-go/integration/harness/testdb"
 	"github.com/txidem/txidem-go/txidem"
 	"github.com/txidem/txidem-go/txidemtest"
@@ -57,12 +58,23 @@ func guarded(deliver withGuard, options ...pgx.TxOptions) deliver {
 			}
 			guard, _ = guards.LoadOrStore(pool, g)
 		}
-		return deliver(ctx, guard.(*txidem.Guard), pool, charge{id})
+		for {
+			if err := deliver(ctx, guard.(*txidem.Guard), pool, charge{id}); !claimTimedOut(err) {
+				return err
+			}
+		}
 	}
 }
 
-// atOnce bounds how many handlers are broken at once.
-const atOnce = 4
+// claimTimedOut reports whether the server did not respond to a claim within the short InFlightWait, as on a busy machine.
+// A concurrent duplicate has a different cause.
+func claimTimedOut(err error) bool {
+	var inFlight *txidem.InFlightError
+	return errors.As(err, &inFlight) && strings.HasPrefix(inFlight.Cause, "no answer to the claim")
+}
+
+// atOnce bounds how many handlers are broken at once. Break spends most of its time waiting.
+const atOnce = 8
 
 var slots = make(chan struct{}, atOnce)
 
@@ -99,6 +111,9 @@ var rightHandlers = map[string]deliver{
 	"a mutex":      oneAtATime(wrap(insert)),
 }
 
+// slowHandlers are left out by -short. The first two wait for timeouts; the others repeat Wrap with more statements.
+var slowHandlers = []string{"a mutex", "RunSQL", "a loop", "savepoints", "SERIALIZABLE"}
+
 // oneAtATime has a copy wait for a delivery in flight outside the database.
 func oneAtATime(next deliver) deliver {
 	var mu sync.Mutex
@@ -113,6 +128,9 @@ func oneAtATime(next deliver) deliver {
 func TestBreakRightHandlers(t *testing.T) {
 	t.Parallel()
 	together(t, slices.Collect(maps.Keys(rightHandlers)), func(t *testing.T, name string) {
+		if slices.Contains(slowHandlers, name) {
+			need.FullRun(t)
+		}
 		pool := testdb.New(t).Pool(t)
 		txidemtest.Break(t, pool, rightHandlers[name], txidemtest.Count(t, pool, countCharges))
 	})
