@@ -16,6 +16,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/txidem/txidem-go/integration/harness/child"
+	"github.com/txidem/txidem-go/integration/harness/need"
 )
 
 // startLimit bounds the wait for PgBouncer to answer, and for it to end.
@@ -33,10 +34,16 @@ func Installed() bool {
 	return err == nil
 }
 
+// program skips the test if PgBouncer is not installed.
+func program(tb testing.TB) string {
+	tb.Helper()
+	return need.Program(tb, "pgbouncer", "pgbouncer")
+}
+
 // Version returns what pgbouncer says of itself, such as "PgBouncer 1.18.0".
 func Version(tb testing.TB) string {
 	tb.Helper()
-	out, err := exec.Command("pgbouncer", "--version").Output()
+	out, err := exec.Command(program(tb), "--version").Output()
 	if err != nil {
 		tb.Fatalf("pgbouncer: %v", err)
 	}
@@ -95,7 +102,7 @@ func run(tb testing.TB, config string) {
 		args = append([]string{"-u", unprivileged(tb)}, args...)
 		openFolders(tb, filepath.Dir(config))
 	}
-	cmd := exec.Command("pgbouncer", args...)
+	cmd := exec.Command(program(tb), args...)
 	var log strings.Builder
 	cmd.Stdout, cmd.Stderr = &log, &log
 	tb.Cleanup(func() {
