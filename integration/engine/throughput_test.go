@@ -25,7 +25,7 @@ const (
 // share the processors of one machine show what a further node costs, and not what it brings.
 func TestRate(t *testing.T) {
 	if len(tried.nodes) < 2 {
-		t.Skip("needs a Citus that the suite has started: make citus")
+		t.Skip("needs a Citus that the suite has started: run make citus")
 	}
 	nodes, err := cluster(tried.nodes).grow(t.Context())
 	tried.nodes = nodes

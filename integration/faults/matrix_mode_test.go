@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"slices"
+	"testing"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -52,6 +53,8 @@ func (m mode) String() string { return m.name }
 // starts are what the deliveries of the mode find.
 func (m mode) starts() []start {
 	switch {
+	case testing.Short():
+		return []start{warm}
 	case full():
 		return []start{warm, expired, leased, cold}
 	case m.cold != nil:
@@ -66,6 +69,9 @@ func full() bool { return os.Getenv("TXIDEM_MATRIX") == "full" }
 
 // scripts are the handlers that the mode runs.
 func (m mode) scripts(from start) []script {
+	if testing.Short() {
+		return m.handlers[:1]
+	}
 	if m.misbehaving && from == warm {
 		return slices.Concat(m.handlers, misbehaving)
 	}

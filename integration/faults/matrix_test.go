@@ -62,6 +62,9 @@ func TestMatrix(t *testing.T) {
 	}
 	messages, cells := ran.messages.Load(), ran.cells.Load()
 	require.Equal(t, messages*int64(len(faultKinds)), cells, "cells: one for each message and fault")
+	if testing.Short() {
+		report.note("-short ran a sample of the crash matrix: make test/faults runs all of it")
+	}
 	report.note("crash matrix: %d messages on the wire of %d clean exchanges × %d faults = %d cells",
 		messages, ran.exchanges.Load(), len(faultKinds), cells)
 }

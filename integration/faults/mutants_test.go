@@ -13,6 +13,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/txidem/txidem-go/integration/harness/need"
+
 	"github.com/txidem/txidem-go/integration/harness/testdb"
 )
 
@@ -108,9 +110,7 @@ var mutants = []mutant{
 // A matrix that cannot fail proves nothing. Each mutant of the library turns it red, and the library itself does not, in
 // the same cells.
 func TestMutants(t *testing.T) {
-	if testing.Short() {
-		t.Skip("each mutant is a build of the suite")
-	}
+	need.FullRun(t) // each mutant is a build of the suite
 	dsn := testdb.New(t).Server().DSN()
 	for _, m := range mutants {
 		t.Run(m.name, func(t *testing.T) {

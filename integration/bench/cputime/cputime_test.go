@@ -25,12 +25,11 @@ func TestClient(t *testing.T) {
 		require.ErrorIs(t, err, cputime.ErrNotMeasurable)
 		t.Skip(err)
 	}
-	for begin := time.Now(); time.Since(begin) < 50*time.Millisecond; {
-		continue
-	}
-	after, err := cputime.Client()
-	require.NoError(t, err)
-	require.Greater(t, after-before, time.Millisecond)
+	await.Until(t, "a millisecond of CPU time", func() bool {
+		after, err := cputime.Client()
+		require.NoError(t, err)
+		return after-before > time.Millisecond
+	})
 }
 
 // A query that keeps the server busy shows in the time of its backends, and a lost backend is an error, not less time.

@@ -7,14 +7,11 @@ import (
 	"testing"
 )
 
-// FullRunReason is the skip reason of the tests that -short leaves out.
-const FullRunReason = "left out by -short: run make test/all"
-
 // FullRun skips a slow test under -short, which make test and CI use.
 func FullRun(tb testing.TB) {
 	tb.Helper()
 	if testing.Short() {
-		tb.Skip(FullRunReason)
+		tb.Skip("left out by -short: run make test/all")
 	}
 }
 

@@ -6,8 +6,8 @@ import (
 	"os"
 	"strings"
 	"testing"
-	"time"
 
+	"github.com/txidem/txidem-go/integration/harness/await"
 	"github.com/txidem/txidem-go/integration/harness/child"
 	"github.com/txidem/txidem-go/integration/harness/pgserver"
 )
@@ -17,9 +17,12 @@ const childEnv = "TXIDEM_TEST_CHILD"
 
 // A process that is killed runs no clean-up, so the kernel has to end its server.
 func TestServerDiesWithItsParent(t *testing.T) {
+	if os.Getenv(childEnv) != "" {
+		serveUntilKilled(t)
+	}
 	startLocal(t) // skips without binaries
 	again := child.Again(childEnv + "=1")
-	again.Args = append(again.Args, "-test.run=^TestChild$")
+	again.Args = append(again.Args, "-test.run=^"+t.Name()+"$")
 	parent, out := child.Listen(t, again)
 	dataFolder, err := bufio.NewReader(out).ReadString('\n')
 	if err != nil {
@@ -32,18 +35,12 @@ func TestServerDiesWithItsParent(t *testing.T) {
 		t.Fatalf("no process %s before the kill", pid)
 	}
 	parent.Kill()
-	for deadline := time.Now().Add(20 * time.Second); !gone(pid); time.Sleep(20 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("server %s outlives its parent", pid)
-		}
-	}
+	await.Until(t, "the end of the orphaned server", func() bool { return gone(pid) })
 }
 
-// TestChild is not a test: it is what the child runs.
-func TestChild(t *testing.T) {
-	if os.Getenv(childEnv) == "" {
-		t.Skip("runs as the child of TestServerDiesWithItsParent")
-	}
+// serveUntilKilled is what the child runs.
+func serveUntilKilled(t *testing.T) {
+	t.Helper()
 	s, err := pgserver.Start(t.Context(), pgserver.Options{Order: []pgserver.Source{pgserver.FromLocal}})
 	if err != nil {
 		t.Fatal(err)
