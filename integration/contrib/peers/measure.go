@@ -13,10 +13,6 @@ func measure(ctx context.Context, server string, p plan) (r *Report, err error) 
 	var all []*contender
 	defer func() { err = errors.Join(err, endAll(ctx, all)) }()
 	for _, peer := range peers() {
-		if peer.missing != "" {
-			r.Missing = append(r.Missing, Missing{peer.name, peer.missing})
-			continue
-		}
 		c, err := newContender(ctx, server, peer)
 		if err != nil {
 			return nil, err

@@ -9,10 +9,9 @@ import (
 
 // peer is one way to process messages.
 type peer struct {
-	name    string
-	module  string // of its library, or empty
-	missing string // why it cannot be measured in this build, or empty
-	open    openFunc
+	name   string
+	module string // of its library, or empty
+	open   openFunc
 }
 
 // openFunc begins a consumer, and makes the tables that the library needs.
@@ -27,7 +26,7 @@ type consumer interface {
 
 // peers lists all of them. The first one is the limit, which does not dedupe.
 func peers() []peer {
-	return []peer{plain(), library(), babelQueue(), dbosTransaction(), watermillDeduplicator()}
+	return []peer{plain(), library(), dbosTransaction(), watermillDeduplicator()}
 }
 
 // pooled is a consumer that needs nothing but its pool.

@@ -27,7 +27,7 @@ func TestRun(t *testing.T) {
 	p := plan{rounds: 1, slice: time.Millisecond, copies: 4, pause: 20 * time.Millisecond}
 	r, err := measure(t.Context(), testdb.New(t).DSN(), p)
 	require.NoError(t, err)
-	present := len(peers()) - len(r.Missing)
+	present := len(peers())
 	require.Len(t, r.Costs, 2*present, "with and without the disk's wait")
 	require.Len(t, r.Effects, present)
 	for _, c := range r.Costs {
@@ -42,15 +42,6 @@ func TestRun(t *testing.T) {
 	written, err := os.ReadFile(file)
 	require.NoError(t, err)
 	require.True(t, json.Valid(written))
-}
-
-// A contender whose source is not at hand is told of, with what to do about it.
-func TestMissing(t *testing.T) {
-	t.Parallel()
-	r := &Report{Missing: []Missing{{"somebody", "not measured: set SOMETHING"}}}
-	var text bytes.Buffer
-	require.NoError(t, r.write(&text))
-	require.Contains(t, text.String(), "somebody: not measured: set SOMETHING")
 }
 
 // Ratios are taken within each round.

@@ -26,9 +26,6 @@ func (r *Report) write(w io.Writer) error {
 			number("%.0f", c.Client), number("%.0f", c.Server), number("%.0f", c.Both), number("%.2f", c.Ratio))
 	}
 	r.sayEffects(say)
-	for _, m := range r.Missing {
-		say("\n%s: %s", m.Contender, m.Why)
-	}
 	return tw.Flush()
 }
 

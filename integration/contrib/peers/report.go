@@ -16,19 +16,12 @@ type Report struct {
 	Modules    map[string]string `json:"modules"`
 	Costs      []Cost            `json:"costs"`
 	Effects    []Effects         `json:"effects"`
-	Missing    []Missing         `json:"not_measured,omitempty"`
-}
-
-// Missing is a contender that could not take part.
-type Missing struct {
-	Contender string `json:"contender"`
-	Why       string `json:"why"`
 }
 
 func newReport() *Report {
 	r := &Report{Go: runtime.Version(), Cores: runtime.NumCPU(), Modules: map[string]string{}}
 	for _, p := range peers() {
-		if p.module != "" && p.missing == "" {
+		if p.module != "" {
 			r.Modules[p.module] = version(p.module)
 		}
 	}
@@ -44,7 +37,7 @@ func version(module string) string {
 	for _, m := range info.Deps {
 		switch {
 		case m.Path != module:
-		case m.Replace != nil:
+		case m.Replace != nil, m.Version == "(devel)":
 			return "from a folder"
 		default:
 			return m.Version
