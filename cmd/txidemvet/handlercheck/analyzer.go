@@ -1,10 +1,12 @@
 // Package handlercheck finds mistakes in the handlers that a program gives to txidem: work beside the transaction, which a
-// redelivery doubles, and errors of it that nobody looks at.
+// redelivery doubles, and errors of it that nobody looks at. It also finds code that expects txidem.Processed from ClaimTx
+// or ClaimSQL.
 package handlercheck
 
 import (
 	"golang.org/x/tools/go/analysis"
 	"golang.org/x/tools/go/analysis/passes/buildssa"
+	"golang.org/x/tools/go/ssa"
 )
 
 const doc = `report mistakes in handlers that are given to txidem
@@ -12,10 +14,13 @@ const doc = `report mistakes in handlers that are given to txidem
 What a handler writes through its transaction happens exactly once. This check reports handlers that work beside it, leave it
 unused, use it in a goroutine, or return nil although it has failed; and hints at HTTP calls and mails inside of it.
 
+In any function, it reports comparing the outcome of ClaimTx or ClaimSQL with txidem.Processed, which they never return.
+
 A comment "//txidem:ignore reason", on the line or the one above, silences a report.`
 
 // Analyzer reports the mistakes. It looks at the functions that are given to a function or method of txidem's modules, where
-// they are literals, functions or methods of the same package, and at the workers that contrib/river is given.
+// they are literals, functions or methods of the same package, and at the workers that contrib/river is given. The
+// outcomes of ClaimTx and ClaimSQL are checked in every function.
 var Analyzer = &analysis.Analyzer{
 	Name:     "txidemvet",
 	Doc:      doc,
@@ -32,7 +37,9 @@ func init() {
 
 func run(pass *analysis.Pass) (any, error) {
 	r := newReporter(pass)
-	for _, h := range findHandlers(pass.ResultOf[buildssa.Analyzer].(*buildssa.SSA).SrcFuncs) {
+	built := pass.ResultOf[buildssa.Analyzer].(*buildssa.SSA)
+	checkOutcomes(r, append(withLiterals(built.Pkg.Func("init")), built.SrcFuncs...)) // SrcFuncs omits variable initializers
+	for _, h := range findHandlers(built.SrcFuncs) {
 		if !h.checkConnections(r) {
 			h.checkUnused(r)
 		}
@@ -44,4 +51,13 @@ func run(pass *analysis.Pass) (any, error) {
 		}
 	}
 	return nil, nil
+}
+
+// withLiterals returns fn and the function literals in it, at any depth.
+func withLiterals(fn *ssa.Function) []*ssa.Function {
+	funcs := []*ssa.Function{fn}
+	for _, literal := range fn.AnonFuncs {
+		funcs = append(funcs, withLiterals(literal)...)
+	}
+	return funcs
 }

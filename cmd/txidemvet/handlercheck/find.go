@@ -70,7 +70,9 @@ func (f *finder) add(v ssa.Value, i int) {
 	case *ssa.Parameter: // of a wrapper
 		if !f.given[v] {
 			f.given[v] = true
-			f.addArguments(v, i)
+			for _, arg := range arguments(f.funcs, v) {
+				f.add(arg, i)
+			}
 		}
 	}
 }
@@ -117,17 +119,5 @@ func (f *finder) follow(h *handler, part *ssa.Function) {
 	}
 	for _, literal := range part.AnonFuncs {
 		f.follow(h, literal)
-	}
-}
-
-// addArguments takes in what the callers of a wrapper give it.
-func (f *finder) addArguments(p *ssa.Parameter, i int) {
-	at := slices.Index(p.Parent().Params, p)
-	for _, caller := range f.funcs {
-		for call := range calls(caller) {
-			if fn := call.Common().StaticCallee(); fn != nil && (fn == p.Parent() || fn.Origin() == p.Parent()) {
-				f.add(call.Common().Args[at], i)
-			}
-		}
 	}
 }

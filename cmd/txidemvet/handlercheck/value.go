@@ -4,6 +4,7 @@ import (
 	"go/token"
 	"go/types"
 	"iter"
+	"slices"
 
 	"golang.org/x/tools/go/ssa"
 )
@@ -74,14 +75,37 @@ func captured(free *ssa.FreeVar) ssa.Value {
 	return nil
 }
 
-// calls are those that a function makes itself, deferred ones and goroutines too.
-func calls(fn *ssa.Function) iter.Seq[ssa.CallInstruction] {
-	return func(yield func(ssa.CallInstruction) bool) {
-		for _, b := range fn.Blocks {
-			for _, instr := range b.Instrs {
-				if call, ok := instr.(ssa.CallInstruction); ok && !yield(call) {
-					return
+// arguments returns what the callers among funcs pass for a parameter.
+func arguments(funcs []*ssa.Function, p *ssa.Parameter) (args []ssa.Value) {
+	at := slices.Index(p.Parent().Params, p)
+	for call := range calls(funcs...) {
+		if fn := call.Common().StaticCallee(); fn != nil && (fn == p.Parent() || fn.Origin() == p.Parent()) {
+			args = append(args, call.Common().Args[at])
+		}
+	}
+	return args
+}
+
+func instructions(funcs []*ssa.Function) iter.Seq[ssa.Instruction] {
+	return func(yield func(ssa.Instruction) bool) {
+		for _, fn := range funcs {
+			for _, b := range fn.Blocks {
+				for _, instr := range b.Instrs {
+					if !yield(instr) {
+						return
+					}
 				}
+			}
+		}
+	}
+}
+
+// calls yields the calls that the functions make themselves, including defer and go statements.
+func calls(funcs ...*ssa.Function) iter.Seq[ssa.CallInstruction] {
+	return func(yield func(ssa.CallInstruction) bool) {
+		for instr := range instructions(funcs) {
+			if call, ok := instr.(ssa.CallInstruction); ok && !yield(call) {
+				return
 			}
 		}
 	}
@@ -99,9 +123,9 @@ func concrete(v ssa.Value) ssa.Value {
 func nameOf(v ssa.Value) string {
 	switch v := v.(type) {
 	case *ssa.FieldAddr:
-		return nameOf(v.X) + "." + fieldName(v.X.Type(), v.Field)
+		return nameOf(v.X) + "." + fieldOf(v.X.Type(), v.Field).Name()
 	case *ssa.Field:
-		return nameOf(v.X) + "." + fieldName(v.X.Type(), v.Field)
+		return nameOf(v.X) + "." + fieldOf(v.X.Type(), v.Field).Name()
 	case *ssa.Alloc:
 		return v.Comment
 	case *ssa.Global, *ssa.FreeVar, *ssa.Parameter:
@@ -113,9 +137,12 @@ func nameOf(v ssa.Value) string {
 	return "a connection"
 }
 
-func fieldName(t types.Type, i int) string {
+func fieldOf(t types.Type, i int) *types.Var {
 	if p, ok := t.Underlying().(*types.Pointer); ok {
 		t = p.Elem()
 	}
-	return t.Underlying().(*types.Struct).Field(i).Name()
+	if s, ok := t.Underlying().(*types.Struct); ok {
+		return s.Field(i)
+	}
+	return types.NewField(token.NoPos, nil, "_", nil, false) // a composite literal of a type parameter
 }

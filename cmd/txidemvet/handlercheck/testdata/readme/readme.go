@@ -129,3 +129,19 @@ func (s *shop) noted(ctx context.Context, tx pgx.Tx) error {
 	}
 	return insert(ctx, tx, receipt) // right: somebody else sends what is in this table
 }
+
+func (s *shop) skipped(ctx context.Context, tx pgx.Tx, id string) error {
+	outcome, err := s.guard.ClaimTx(ctx, tx, id)
+	if outcome == txidem.Processed { // wrong: never true // want `ClaimTx never returns txidem.Processed`
+		return insert(ctx, tx, charge)
+	}
+	return err
+}
+
+func (s *shop) claimed(ctx context.Context, tx pgx.Tx, id string) error {
+	outcome, err := s.guard.ClaimTx(ctx, tx, id)
+	if err != nil || outcome == txidem.Duplicate { // right
+		return err
+	}
+	return insert(ctx, tx, charge)
+}
