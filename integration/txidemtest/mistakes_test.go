@@ -57,6 +57,15 @@ func (w *world) charges(t *testing.T) func() int {
 	return txidemtest.Count(t, w.pool, countCharges)
 }
 
+// chargesThenLateWrites lets the late goroutines write after each count.
+func (w *world) chargesThenLateWrites(t *testing.T) func() int {
+	t.Helper()
+	return func() int {
+		defer w.late.finish()
+		return w.charges(t)()
+	}
+}
+
 func (w *world) mails(*testing.T) func() int { return func() int { return int(w.mailed.Load()) } }
 
 // mistake is a handler that people write, and what Break says of it.
@@ -142,13 +151,8 @@ var handlerMistakes = map[string]mistake{
 				return nil
 			})
 		},
-		effects: func(w *world, t *testing.T) func() int {
-			return func() int {
-				defer w.late.finish()
-				return w.charges(t)()
-			}
-		},
-		says: []string{"acked before it had its effect", "a goroutine that goes on"},
+		effects: (*world).chargesThenLateWrites,
+		says:    []string{"acked before it had its effect", "a goroutine that goes on"},
 	},
 	"a goroutine that writes after the commit": {
 		deliver: func(*world) deliver {
