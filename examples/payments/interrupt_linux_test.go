@@ -9,13 +9,12 @@ import (
 	"strconv"
 	"syscall"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
-)
 
-const familyLimit = 60 * time.Second
+	"github.com/txidem/txidem-go/integration/harness/await"
+)
 
 // family is a running program with everything that it has started. Its folder for temporary files is its own, and the
 // environment variable that says so is inherited: it marks the members.
@@ -40,7 +39,7 @@ func startFamily(t *testing.T) *family {
 
 	lines := bufio.NewScanner(stdout)
 	require.True(t, lines.Scan(), "the line that says which server was taken")
-	f.wait(t, "the workers", func() bool { return len(f.workers(t)) >= 2 })
+	await.Until(t, "the workers", func() bool { return len(f.workers(t)) >= 2 })
 	return f
 }
 
@@ -54,14 +53,6 @@ func (f *family) members(t *testing.T) []int {
 func (f *family) workers(t *testing.T) []int {
 	t.Helper()
 	return processes(t, []byte("\x00TMPDIR="+f.temp+"\x00"), []byte("\x00TXIDEM_PAYMENTS_WORKER="))
-}
-
-// wait polls the process table: the kernel sends no signal to those who wait for another's child.
-func (f *family) wait(t *testing.T, what string, done func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(familyLimit); !done(); time.Sleep(10 * time.Millisecond) {
-		require.False(t, time.Now().After(deadline), "waited %v for %s", familyLimit, what)
-	}
 }
 
 // processes returns the ids of those whose environment holds all the marks.
@@ -117,5 +108,5 @@ func TestNoWorkerSurvivesAKilledParent(t *testing.T) {
 	f := startFamily(t)
 	require.NoError(t, f.cmd.Process.Kill())
 	_ = f.cmd.Wait() // it was killed
-	f.wait(t, "all processes to end", func() bool { return len(f.members(t)) == 0 })
+	await.Until(t, "all processes to end", func() bool { return len(f.members(t)) == 0 })
 }

@@ -18,7 +18,10 @@ import (
 
 	"github.com/txidem/txidem-go/examples/payments/internal/demo"
 	"github.com/txidem/txidem-go/examples/payments/internal/worker"
+	"github.com/txidem/txidem-go/integration/harness/need"
 	"github.com/txidem/txidem-go/integration/harness/pgserver"
+	"github.com/txidem/txidem-go/integration/harness/rabbitserver"
+	"github.com/txidem/txidem-go/integration/harness/redisserver"
 )
 
 // envMain makes the test binary, and the workers that it starts as copies of itself, run the program.
@@ -90,7 +93,8 @@ func numbers(t *testing.T, table, title string, names ...string) map[string]int 
 
 func TestThreeHandlersUnderKills(t *testing.T) {
 	t.Parallel()
-	const messages, kills, seed = 150, 8, 11
+	const seed = 11
+	messages, kills := need.Size(60, 150), need.Size(4, 8)
 	plan := demo.NewPlan(seed, messages, kills)
 	published := len(plan.Order)
 	require.Greater(t, published, messages)
@@ -139,14 +143,18 @@ func TestWithoutKills(t *testing.T) {
 // TestOtherBrokers is a small run with each broker that the other tests do not use.
 func TestOtherBrokers(t *testing.T) {
 	t.Parallel()
-	for _, name := range []string{"rabbitmq", "kafka", "redis"} {
+	for name, needs := range map[string][]func(testing.TB){
+		"rabbitmq": {need.FullRun, rabbitserver.Need},
+		"kafka":    nil,
+		"redis":    {redisserver.Need},
+	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
+			for _, check := range needs {
+				check(t)
+			}
 			stdout, stderr, status := output(t,
 				"-broker", name, "-messages", "20", "-workers", "2", "-kills", "2", "-seed", "11")
-			if strings.Contains(stderr, "install the package") {
-				t.Skip(stderr)
-			}
 			require.Equal(t, exitOK, status, "%s%s", stdout, stderr)
 			transactional := row(t, stdout, "transaction (Wrap)")
 			assert.Equal(t, 20, transactional["charges"])

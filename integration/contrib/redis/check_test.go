@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	redisstore "github.com/txidem/txidem-go/contrib/redis"
+	"github.com/txidem/txidem-go/integration/harness/redisserver"
 )
 
 func TestCheck(t *testing.T) {
@@ -34,7 +35,7 @@ func TestCheck(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			err := newStore(t, startServer(t, c.args...).client(), redisstore.Config{}).Check(t.Context())
+			err := newStore(t, connect(t, redisserver.StartPlain(t, c.args...)), redisstore.Config{}).Check(t.Context())
 			if c.want == nil {
 				require.NoError(t, err)
 				return
@@ -51,7 +52,7 @@ func TestCheck(t *testing.T) {
 
 func TestCheckWithoutAServer(t *testing.T) {
 	t.Parallel()
-	srv := startServer(t)
-	srv.kill()
-	require.ErrorContains(t, newStore(t, srv.client(), redisstore.Config{}).Check(t.Context()), "read INFO")
+	srv := redisserver.StartPlain(t)
+	srv.Kill()
+	require.ErrorContains(t, newStore(t, connect(t, srv), redisstore.Config{}).Check(t.Context()), "read INFO")
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	redisstore "github.com/txidem/txidem-go/contrib/redis"
+	"github.com/txidem/txidem-go/integration/harness/await"
 	"github.com/txidem/txidem-go/txidem"
 )
 
@@ -20,7 +21,7 @@ func TestWrapSeenWhileTheServerIsKilled(t *testing.T) {
 	t.Parallel()
 	const workers = 10
 	l := newLoad(t)
-	store := newStore(t, l.srv.client(), redisstore.Config{})
+	store := newStore(t, connect(t, l.srv), redisstore.Config{})
 	handle := txidem.WrapSeen(store, idOf, func(_ context.Context, message int) error {
 		l.messages[message].runs.Add(1)
 		return nil
@@ -39,7 +40,7 @@ func TestWrapClaimWhileTheServerIsKilled(t *testing.T) {
 	l.long.Store(nobody)
 	var handles []func(context.Context, int) error
 	for range 2 {
-		store := newStore(t, l.srv.client(), redisstore.Config{Consumer: "c"})
+		store := newStore(t, connect(t, l.srv), redisstore.Config{Consumer: "c"})
 		handles = append(handles, txidem.WrapClaim(store, idOf, l.hold, l.observer()))
 	}
 	l.run(16, func(worker int) { _ = l.deliver(handles[worker%2], l.next()) })
@@ -89,23 +90,19 @@ func (l *claimLoad) hold(_ context.Context, message int) error {
 
 // outlast returns when the server was started again, and others have gone on with it.
 func (l *claimLoad) outlast() {
-	for restarts := l.restarts.Load(); l.restarts.Load() == restarts; time.Sleep(pollEvery) {
-		if l.over.Load() {
-			return
-		}
+	restarts := l.restarts.Load()
+	await.Until(l.t, "a restart", func() bool { return l.over.Load() || l.restarts.Load() > restarts })
+	done := l.done.Load()
+	await.Until(l.t, "further deliveries", func() bool { return l.over.Load() || l.done.Load() >= done+50 })
+	if !l.over.Load() {
+		l.outlasted.Add(1)
 	}
-	for done := l.done.Load(); l.done.Load() < done+50; time.Sleep(pollEvery) {
-		if l.over.Load() {
-			return
-		}
-	}
-	l.outlasted.Add(1)
 }
 
 // lapse ends the claims that a kill has left behind, as time does.
 func (l *claimLoad) lapse() {
 	l.t.Helper()
-	client := l.srv.client()
+	client := connect(l.t, l.srv)
 	keys, err := client.Keys(l.t.Context(), "*").Result()
 	require.NoError(l.t, err)
 	for _, key := range keys {

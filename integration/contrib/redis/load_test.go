@@ -10,15 +10,16 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/txidem/txidem-go/integration/harness/await"
+	"github.com/txidem/txidem-go/integration/harness/need"
+	"github.com/txidem/txidem-go/integration/harness/redisserver"
 	"github.com/txidem/txidem-go/txidem"
 )
-
-const kills = 10
 
 // load is a broker's: workers that have messages delivered until the server was killed as often as it should be.
 type load struct {
 	t        *testing.T
-	srv      *server
+	srv      *redisserver.Server
 	over     atomic.Bool
 	done     atomic.Int64 // deliveries without an error
 	away     atomic.Int64 // those that failed since the server could not be had
@@ -33,7 +34,7 @@ type history struct {
 	unstored atomic.Int32 // how often it could not be remembered after that
 }
 
-func newLoad(t *testing.T) *load { return &load{t: t, srv: startServer(t, durable...)} }
+func newLoad(t *testing.T) *load { return &load{t: t, srv: redisserver.Start(t)} }
 
 // run has n workers at work, each by its own deliver, while the server is killed under them.
 func (l *load) run(n int, work func(worker int)) {
@@ -48,12 +49,12 @@ func (l *load) run(n int, work func(worker int)) {
 	}
 	defer workers.Wait()
 	defer l.over.Store(true)
-	for range kills {
+	for range need.Size(3, 10) {
 		done, away := l.done.Load(), l.away.Load()
-		eventually(l.t, "deliveries go on", func() bool { return l.done.Load() >= done+200 })
-		l.srv.kill()
-		eventually(l.t, "deliveries fail while the server is away", func() bool { return l.away.Load() > away })
-		require.True(l.t, l.srv.start(), "the server starts again")
+		await.Until(l.t, "deliveries go on", func() bool { return l.done.Load() >= done+200 })
+		l.srv.Kill()
+		await.Until(l.t, "deliveries fail while the server is away", func() bool { return l.away.Load() > away })
+		l.srv.Restart()
 		l.restarts.Add(1)
 	}
 }
@@ -94,11 +95,12 @@ func (l *load) finish(handle func(context.Context, int) error) {
 	l.t.Helper()
 	again := 0
 	for message := range l.messages {
-		eventually(l.t, "a delivery succeeds", func() bool { return l.deliver(handle, message) == nil })
+		await.Until(l.t, "a delivery succeeds", func() bool { return l.deliver(handle, message) == nil })
 		h := &l.messages[message]
 		require.Positive(l.t, h.runs.Load(), "message %d is lost", message)
 		require.LessOrEqual(l.t, h.runs.Load(), 1+h.unstored.Load(), "message %d has run again without a reason", message)
 		again += int(h.runs.Load()) - 1
 	}
-	l.t.Logf("%d kills, %d deliveries, %d failed, %d messages ran again", kills, l.done.Load(), l.away.Load(), again)
+	l.t.Logf("%d kills, %d deliveries, %d failed, %d messages ran again",
+		l.restarts.Load(), l.done.Load(), l.away.Load(), again)
 }

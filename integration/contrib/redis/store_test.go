@@ -10,20 +10,22 @@ import (
 	"github.com/stretchr/testify/require"
 
 	redisstore "github.com/txidem/txidem-go/contrib/redis"
+	"github.com/txidem/txidem-go/integration/harness/await"
+	"github.com/txidem/txidem-go/integration/harness/redisserver"
 	"github.com/txidem/txidem-go/txidem"
 	"github.com/txidem/txidem-go/txidemtest"
 )
 
 func TestStore(t *testing.T) {
 	t.Parallel()
-	client := startServer(t).client()
+	client := connect(t, redisserver.StartPlain(t))
 	txidemtest.TestStore(t, func(t *testing.T) txidem.Store { return newStore(t, client, redisstore.Config{}) })
 }
 
 // Whatever is in the three parts of a key, no two messages have one in common.
 func TestKeysAreApart(t *testing.T) {
 	t.Parallel()
-	client := startServer(t).client()
+	client := connect(t, redisserver.StartPlain(t))
 	parts := []string{"a", "b", "a:b", "b:a", "a:", ":a", ":", "{a}", "%3A", "a+b", "a b", "é"}
 	messages := 0
 	for _, prefix := range parts {
@@ -46,20 +48,25 @@ func TestKeysAreApart(t *testing.T) {
 // A record lives for the retention from when it was made, and a claim for ClaimTime; then the next one has the message.
 func TestTimes(t *testing.T) {
 	t.Parallel()
-	client := startServer(t).client()
+	client := connect(t, redisserver.StartPlain(t))
 	s := newStore(t, client, redisstore.Config{Consumer: "c", Retention: time.Hour})
 	left := func() time.Duration { return client.PTTL(t.Context(), "txidem:c:m").Val() }
+	began := time.Now()
+	requireTTL := func(want time.Duration) {
+		got := left()
+		require.InDelta(t, want, got, float64(time.Since(began)+time.Second), "the tolerance grows with the time taken")
+	}
 	_, err := s.Claim(t.Context(), "m")
 	require.NoError(t, err)
-	require.InDelta(t, txidem.ClaimTime, left(), float64(readyLimit))
+	requireTTL(txidem.ClaimTime)
 	require.NoError(t, s.Remember(t.Context(), "m"))
-	require.InDelta(t, time.Hour, left(), float64(readyLimit))
+	requireTTL(time.Hour)
 
 	require.NoError(t, client.PExpire(t.Context(), "txidem:c:m", time.Minute).Err())
 	require.NoError(t, s.Remember(t.Context(), "m"))
 	require.LessOrEqual(t, left(), time.Minute, "remembering it again has not made it younger")
 	require.NoError(t, client.PExpire(t.Context(), "txidem:c:m", time.Millisecond).Err())
-	eventually(t, "the record has expired", func() bool {
+	await.Until(t, "the record has expired", func() bool {
 		seen, err := s.Seen(t.Context(), "m")
 		return err == nil && !seen
 	})
@@ -68,9 +75,9 @@ func TestTimes(t *testing.T) {
 // What one process has claimed is in flight to every other, and only its owner releases it.
 func TestClaimOfAnotherProcess(t *testing.T) {
 	t.Parallel()
-	srv := startServer(t)
+	srv := redisserver.StartPlain(t)
 	cfg := redisstore.Config{Consumer: "c"}
-	owner, other := newStore(t, srv.client(), cfg), newStore(t, srv.client(), cfg)
+	owner, other := newStore(t, connect(t, srv), cfg), newStore(t, connect(t, srv), cfg)
 	mine, err := owner.Claim(t.Context(), "m")
 	require.NoError(t, err)
 	require.True(t, mine)
@@ -83,7 +90,7 @@ func TestClaimOfAnotherProcess(t *testing.T) {
 	require.ErrorIs(t, err, txidem.ErrInFlight)
 
 	// The claim ends, as time has it, and another one follows.
-	require.NoError(t, srv.client().Del(t.Context(), "txidem:c:m").Err())
+	require.NoError(t, connect(t, srv).Del(t.Context(), "txidem:c:m").Err())
 	mine, err = other.Claim(t.Context(), "m")
 	require.NoError(t, err)
 	require.True(t, mine)

@@ -29,20 +29,29 @@ func Again(env ...string) *exec.Cmd {
 	return cmd
 }
 
+// launch starts cmd with a pipe as its standard input.
+func launch(cmd *exec.Cmd) (*Process, error) {
+	in, err := cmd.StdinPipe()
+	if err != nil {
+		return nil, err
+	}
+	p := &Process{cmd: cmd, in: in, exited: make(chan struct{})}
+	if err := Run(cmd, func(error) { close(p.exited) }); err != nil {
+		return nil, err
+	}
+	return p, nil
+}
+
 // Start starts cmd. It is killed when the test ends, and when this process is killed: by the kernel on Linux, and elsewhere
 // by itself, if it ends with its standard input. What it writes to its standard error is shown, unless cmd says where else
 // it goes.
 func Start(tb testing.TB, cmd *exec.Cmd) *Process {
 	tb.Helper()
-	in, err := cmd.StdinPipe()
-	if err != nil {
-		tb.Fatal(err)
-	}
 	if cmd.Stderr == nil {
 		cmd.Stderr = os.Stderr
 	}
-	p := &Process{cmd: cmd, in: in, exited: make(chan struct{})}
-	if err := Run(cmd, func(error) { close(p.exited) }); err != nil {
+	p, err := launch(cmd)
+	if err != nil {
 		tb.Fatalf("child: start %s: %v", cmd.Path, err)
 	}
 	tb.Cleanup(p.Kill)

@@ -38,13 +38,17 @@ func serve(folder, port string) {
 	if err != nil {
 		panic(err)
 	}
-	_, err = kfake.NewCluster(kfake.NumBrokers(1), kfake.Ports(number), kfake.DataDir(folder),
-		kfake.GroupMinSessionTimeout(SessionTimeout()))
-	if err != nil {
+	if _, err := Embed(kfake.Ports(number), kfake.DataDir(folder)); err != nil {
 		panic(err)
 	}
 	child.UntilOrphaned()
 	os.Exit(0)
+}
+
+// Embed runs a single broker inside this process. The caller must close it.
+func Embed(opts ...kfake.Opt) (*kfake.Cluster, error) {
+	defaults := []kfake.Opt{kfake.NumBrokers(1), kfake.GroupMinSessionTimeout(SessionTimeout())}
+	return kfake.NewCluster(append(defaults, opts...)...)
 }
 
 // SessionTimeout is the shortest after which the broker takes a consumer for dead.

@@ -34,15 +34,27 @@ func serve(folder, port string) {
 	if err != nil {
 		panic(err)
 	}
-	s, err := server.NewServer(&server.Options{
-		Host: "127.0.0.1", Port: number, JetStream: true, StoreDir: folder, NoSigs: true,
-	})
-	if err != nil {
+	if _, err := Embed(folder, number); err != nil {
 		panic(err)
 	}
-	s.Start()
 	child.UntilOrphaned()
 	os.Exit(0)
+}
+
+// Embed runs a server inside this process, on a loopback port, and returns once it is ready. The caller must shut it down.
+func Embed(folder string, port int) (*server.Server, error) {
+	s, err := server.NewServer(&server.Options{
+		Host: "127.0.0.1", Port: port, JetStream: true, StoreDir: folder, NoLog: true, NoSigs: true,
+	})
+	if err != nil {
+		return nil, err
+	}
+	s.Start()
+	if !s.ReadyForConnections(await.Limit) {
+		s.Shutdown()
+		return nil, fmt.Errorf("natsserver: not ready within %v", await.Limit)
+	}
+	return s, nil
 }
 
 // Server is a server on a port and a folder of its own.

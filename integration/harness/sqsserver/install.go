@@ -8,6 +8,8 @@ import (
 	"runtime"
 	"sync"
 	"testing"
+
+	"github.com/txidem/txidem-go/integration/harness/need"
 )
 
 // What is installed from npm: the server, and a Node.js with SQLite in it, which the server keeps its messages in.
@@ -46,10 +48,7 @@ func install(tb testing.TB, folder string, packages ...string) {
 	if _, err := os.Stat(folder); err == nil {
 		return
 	}
-	npm, err := exec.LookPath("npm")
-	if err != nil {
-		tb.Skip("no npm here, with which the server for SQS is installed: install Node.js, or set " + Env)
-	}
+	npm := need.Program(tb, "npm", "npm")
 	if err := os.MkdirAll(filepath.Dir(folder), 0o755); err != nil {
 		tb.Fatal(err)
 	}

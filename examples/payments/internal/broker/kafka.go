@@ -12,6 +12,7 @@ import (
 
 	kafkatx "github.com/txidem/txidem-go/contrib/kafka"
 	"github.com/txidem/txidem-go/examples/payments/payment"
+	"github.com/txidem/txidem-go/integration/harness/kafkaserver"
 )
 
 // The topic for dead letters, and how many partitions there are for the workers to share.
@@ -43,7 +44,7 @@ func startKafka(context.Context) (Broker, error) {
 }
 
 func (b *kafkaBroker) start() (err error) {
-	b.cluster, err = kfake.NewCluster(kfake.NumBrokers(1), kfake.SeedTopics(1, kafkaDead))
+	b.cluster, err = kafkaserver.Embed(kfake.SeedTopics(1, kafkaDead))
 	if err != nil {
 		return err
 	}

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"os"
+	"os/exec"
 	"slices"
 	"strings"
 
@@ -54,4 +56,15 @@ func (k Kind) Start(ctx context.Context) (Broker, error) {
 		return nil, errors.Join(fmt.Errorf("broker: start %s: %w", k, err), b.Stop())
 	}
 	return b, nil
+}
+
+// newFolder makes a folder for the files of a server.
+func newFolder() (string, error) { return os.MkdirTemp("", "txidem-broker-") }
+
+// withInstallHint names the package to install if err reports a missing program.
+func withInstallHint(err error, linuxPackage string) error {
+	if errors.Is(err, exec.ErrNotFound) {
+		return fmt.Errorf("%w: install the package %s, or use -broker %s", err, linuxPackage, Default)
+	}
+	return err
 }

@@ -2,7 +2,6 @@ package broker
 
 import (
 	"context"
-	"fmt"
 	"os"
 	"time"
 
@@ -12,6 +11,7 @@ import (
 
 	natstx "github.com/txidem/txidem-go/contrib/nats"
 	"github.com/txidem/txidem-go/examples/payments/payment"
+	"github.com/txidem/txidem-go/integration/harness/natsserver"
 )
 
 // natsConsumer is the name of the one durable consumer of every stream.
@@ -51,20 +51,8 @@ func (b *natsBroker) start(ctx context.Context) (err error) {
 	if b.folder, err = newFolder(); err != nil {
 		return err
 	}
-	b.server, err = server.NewServer(&server.Options{
-		Host:      "127.0.0.1",
-		Port:      server.RANDOM_PORT,
-		JetStream: true,
-		StoreDir:  b.folder,
-		NoLog:     true,
-		NoSigs:    true, // signals are the demo's
-	})
-	if err != nil {
+	if b.server, err = natsserver.Embed(b.folder, server.RANDOM_PORT); err != nil {
 		return err
-	}
-	b.server.Start()
-	if !b.server.ReadyForConnections(readyLimit) {
-		return fmt.Errorf("not ready within %v", readyLimit)
 	}
 	if b.conn, err = nats.Connect(b.Address()); err != nil {
 		return err

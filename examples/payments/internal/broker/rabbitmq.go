@@ -31,15 +31,11 @@ func startRabbitMQ(ctx context.Context) (Broker, error) {
 	return b, b.start(ctx)
 }
 
-func (b *rabbitBroker) start(ctx context.Context) error {
-	if err := b.rabbitNode.start(); err != nil {
+func (b *rabbitBroker) start(ctx context.Context) (err error) {
+	if err := b.rabbitNode.start(ctx); err != nil {
 		return err
 	}
-	err := b.server.await(ctx, func() (err error) {
-		b.conn, err = amqp.Dial(b.Address())
-		return err
-	})
-	if err != nil {
+	if b.conn, err = b.server.Dial(); err != nil {
 		return err
 	}
 	if b.channel, err = b.conn.Channel(); err != nil {
@@ -48,7 +44,7 @@ func (b *rabbitBroker) start(ctx context.Context) error {
 	return errors.Join(b.declare(rabbitDead), b.channel.Confirm(false))
 }
 
-func (b *rabbitBroker) Address() string { return "amqp://guest:guest@127.0.0.1:" + b.port }
+func (b *rabbitBroker) Address() string { return b.server.URL() }
 
 func (b *rabbitBroker) declare(queue string) error {
 	_, err := b.channel.QueueDeclare(queue, true, false, false, false, amqp.Table{amqp.QueueTypeArg: amqp.QueueTypeQuorum})

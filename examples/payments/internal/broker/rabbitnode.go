@@ -7,86 +7,35 @@ import (
 	"fmt"
 	"net/http"
 	"os"
-	"os/exec"
-	"path/filepath"
 	"strconv"
 	"strings"
 	"time"
-)
 
-// rabbitPackage has the server, and requires Erlang's epmd.
-const rabbitPackage = "rabbitmq-server"
+	"github.com/txidem/txidem-go/integration/harness/child"
+	"github.com/txidem/txidem-go/integration/harness/rabbitserver"
+)
 
 // rabbitTick is how often the server counts the messages in quorum queues.
 const rabbitTick = 100 * time.Millisecond
 
-// rabbitNode is the processes of a RabbitMQ that keeps to itself: it has its folder, its ports on loopback, and its epmd,
-// which tells Erlang's nodes where the others are.
+// rabbitNode is a RabbitMQ server that reports its message count.
 type rabbitNode struct {
 	folder      string
-	port        string // for clients
 	metricsPort string
-	epmd        *process
-	server      *process
+	server      *rabbitserver.Node
 }
 
-func (n *rabbitNode) start() (err error) {
+func (n *rabbitNode) start(ctx context.Context) (err error) {
 	if n.folder, err = newFolder(); err != nil {
 		return err
 	}
-	ports, err := freePorts(4)
-	if err != nil {
-		return err
-	}
-	n.port, n.metricsPort = ports[0], ports[1]
-	if err := n.configure(); err != nil {
-		return err
-	}
-	epmd := exec.Command("epmd", "-address", "127.0.0.1", "-port", ports[2]) //nolint:gosec // a number
-	if n.epmd, err = launch(epmd, rabbitPackage); err != nil {
-		return err
-	}
-	server := exec.Command(rabbitProgram()) //nolint:gosec // one of two constants
-	server.Env = n.environ(ports[2], ports[3])
-	n.server, err = launch(server, rabbitPackage)
-	return err
-}
-
-// rabbitProgram is the script that runs as any user. The one that Linux packages put in the PATH does not.
-func rabbitProgram() string {
-	const script = "/usr/lib/rabbitmq/bin/rabbitmq-server"
-	if _, err := os.Stat(script); err == nil {
-		return script
-	}
-	return "rabbitmq-server"
-}
-
-func (n *rabbitNode) configure() error {
-	settings := fmt.Sprintf("prometheus.tcp.ip = 127.0.0.1\nprometheus.tcp.port = %s\n", n.metricsPort)
-	return errors.Join(
-		os.WriteFile(filepath.Join(n.folder, "rabbitmq.conf"), []byte(settings), 0o600),
-		os.WriteFile(filepath.Join(n.folder, "plugins"), []byte("[rabbitmq_prometheus]."), 0o600),
-	)
-}
-
-func (n *rabbitNode) environ(epmdPort, nodePort string) []string {
-	return append(os.Environ(),
-		"HOME="+n.folder, // has the cookie
-		"ERL_EPMD_ADDRESS=127.0.0.1",
-		"ERL_EPMD_PORT="+epmdPort,
-		"RABBITMQ_NODENAME=payments@localhost",
-		"RABBITMQ_NODE_IP_ADDRESS=127.0.0.1",
-		"RABBITMQ_NODE_PORT="+n.port,
-		"RABBITMQ_DIST_PORT="+nodePort,
-		fmt.Sprintf("RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS=-kernel inet_dist_use_interface {127,0,0,1} "+
-			"-rabbit quorum_tick_interval %d", rabbitTick.Milliseconds()),
-		"RABBITMQ_MNESIA_BASE="+filepath.Join(n.folder, "data"),
-		"RABBITMQ_LOG_BASE="+filepath.Join(n.folder, "log"),
-		"RABBITMQ_ENABLED_PLUGINS_FILE="+filepath.Join(n.folder, "plugins"),
-		"RABBITMQ_CONFIG_FILE="+filepath.Join(n.folder, "rabbitmq.conf"),
-		"RABBITMQ_CONF_ENV_FILE="+os.DevNull, // not that of the machine
-		"RABBITMQ_ALLOW_INPUT=1",             // the script becomes the server then, which ends with its standard input
-	)
+	n.metricsPort = strconv.Itoa(child.FreePort())
+	n.server, err = rabbitserver.Launch(ctx, n.folder, rabbitserver.Options{
+		Config:     "prometheus.tcp.ip = 127.0.0.1\nprometheus.tcp.port = " + n.metricsPort,
+		Plugins:    []string{"rabbitmq_prometheus"},
+		ErlangArgs: fmt.Sprintf("-rabbit quorum_tick_interval %d", rabbitTick.Milliseconds()),
+	})
+	return withInstallHint(err, "rabbitmq-server")
 }
 
 // messages returns how many there are in all queues. It asks the server's Prometheus plugin: AMQP tells only of those that
@@ -110,7 +59,8 @@ func (n *rabbitNode) messages(ctx context.Context) (int, error) {
 }
 
 func (n *rabbitNode) stop() error {
-	n.server.kill()
-	n.epmd.kill()
+	if n.server != nil {
+		n.server.Stop()
+	}
 	return os.RemoveAll(n.folder)
 }

@@ -3,13 +3,13 @@ package broker
 import (
 	"context"
 	"os"
-	"os/exec"
 	"time"
 
 	"github.com/redis/go-redis/v9"
 
 	redistx "github.com/txidem/txidem-go/contrib/redisstreams"
 	"github.com/txidem/txidem-go/examples/payments/payment"
+	"github.com/txidem/txidem-go/integration/harness/redisserver"
 )
 
 // The one consumer group of every stream, and the field of an entry that has the message.
@@ -32,7 +32,7 @@ func consumeRedis(ctx context.Context, q Queue, handle payment.Handler) error {
 // redisBroker is a redis-server of our own.
 type redisBroker struct {
 	folder string
-	server *process
+	server *redisserver.Node
 	client *redis.Client
 }
 
@@ -45,17 +45,11 @@ func (b *redisBroker) start(ctx context.Context) (err error) {
 	if b.folder, err = newFolder(); err != nil {
 		return err
 	}
-	ports, err := freePorts(1)
-	if err != nil {
-		return err
+	if b.server, err = redisserver.Launch(ctx, b.folder, "--appendonly", "yes"); err != nil {
+		return withInstallHint(err, "redis-server")
 	}
-	b.server, err = launch(exec.Command("redis-server", //nolint:gosec // a number and a folder of ours
-		"--port", ports[0], "--bind", "127.0.0.1", "--dir", b.folder, "--appendonly", "yes"), "redis-server")
-	if err != nil {
-		return err
-	}
-	b.client = redis.NewClient(&redis.Options{Addr: "127.0.0.1:" + ports[0]})
-	return b.server.await(ctx, func() error { return b.client.Ping(ctx).Err() })
+	b.client = redis.NewClient(&redis.Options{Addr: b.server.Addr()})
+	return nil
 }
 
 func (b *redisBroker) Address() string { return b.client.Options().Addr }
@@ -82,9 +76,9 @@ func (b *redisBroker) Left(ctx context.Context, queue string) (int, error) {
 }
 
 func (b *redisBroker) Stop() error {
-	if b.client != nil {
+	if b.server != nil {
 		_ = b.client.Close() // the server is about to go
+		b.server.Kill()
 	}
-	b.server.kill()
 	return os.RemoveAll(b.folder)
 }
