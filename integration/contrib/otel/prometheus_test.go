@@ -28,7 +28,7 @@ func startPrometheus(t *testing.T, program, target string) *server {
 	dir := t.TempDir()
 	alerts, err := filepath.Abs("../../../contrib/otel/operations/alerts.yaml")
 	require.NoError(t, err)
-	config := fmt.Sprintf("global: {scrape_interval: 200ms, scrape_timeout: 200ms, evaluation_interval: 1s}\n"+
+	config := fmt.Sprintf("global: {scrape_interval: 1s, scrape_timeout: 1s, evaluation_interval: 1s}\n"+
 		"rule_files: [%q]\nscrape_configs: [{job_name: shop, static_configs: [{targets: [%q]}]}]\n", alerts, target)
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "prometheus.yml"), []byte(config), 0o600))
 	address := fmt.Sprintf("127.0.0.1:%d", child.FreePort())

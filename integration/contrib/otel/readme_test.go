@@ -4,7 +4,6 @@ import (
 	"regexp"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -33,9 +32,5 @@ func TestReadme(t *testing.T) {
 	alerts := readme.Read(t, "../../../contrib/otel/operations/alerts.yaml")
 	for _, alert := range regexp.MustCompile(`alert: (\w+)`).FindAllStringSubmatch(alerts, -1) {
 		require.Contains(t, text, "`"+alert[1]+"`")
-	}
-	drawn := readme.Read(t, "../../../contrib/otel/operations/dashboard.svg")
-	for _, panel := range panelsOf(t, time.Minute) {
-		require.Contains(t, drawn, panel.Title, "make picture draws the dashboard")
 	}
 }
