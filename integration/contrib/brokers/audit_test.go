@@ -24,8 +24,8 @@ func (s *suite) audit(ctx context.Context, all []message) {
 	require.Equal(s.t, parked, s.parked(ctx), "messages in the dead letter queue")
 	s.auditSchedule(ctx)
 	s.t.Logf("%s: %d messages and %d copies in %d calls, %d of them cut off; %d kills of workers, %d of the broker",
-		s.name, messages, copies, s.count(ctx, `SELECT count(*) FROM calls`),
-		s.count(ctx, `SELECT count(*) FROM calls WHERE ended IS NULL`), workerKills, brokerKills)
+		s.name, s.messages, s.copies(), s.count(ctx, `SELECT count(*) FROM calls`),
+		s.count(ctx, `SELECT count(*) FROM calls WHERE ended IS NULL`), s.workerKills, s.brokerKills)
 }
 
 func (s *suite) effects(ctx context.Context) map[int]int {
@@ -58,10 +58,6 @@ func (s *suite) parked(ctx context.Context) map[int]bool {
 // shortestPause is the least that txidem.Settle asks for.
 const shortestPause = 500 * time.Millisecond
 
-// stalls is how many redeliveries a machine may cause that stands still for longer than ackDeadline. An adapter that does
-// not keep slow messages alive, or does not wait before it has failed ones redelivered, causes more.
-const stalls = messages / 200
-
 // auditSchedule asserts that nothing was delivered again without need. There is one when the call before asked for it and
 // the pause was kept; and when that was cut off, or may not have been answered, by the end of its worker or of the broker.
 func (s *suite) auditSchedule(ctx context.Context) {
@@ -77,6 +73,6 @@ func (s *suite) auditSchedule(ctx context.Context) {
 			SELECT FROM kills
 			WHERE (worker = before.worker OR worker IS NULL) AND began <= call.began AND ended >= before.began
 		)`, shortestPause)
-	require.LessOrEqual(s.t, undue, stalls, "redeliveries that nothing asked for")
+	require.LessOrEqual(s.t, undue, s.stalls(), "redeliveries that nothing asked for")
 	s.t.Logf("%s: %d redeliveries that nothing asked for", s.name, undue)
 }

@@ -6,13 +6,13 @@
 //
 // Copy nats_test.go, which is all that the suite knows of NATS:
 //
-//  1. A type with the methods of broker (broker_test.go). Start the server with child.Start, in the folder t.TempDir() and on
-//     child.FreePort(), and wait until it answers. It has to keep what it has confirmed when it is killed.
+//  1. A type with the methods of broker (broker_test.go). Its server's launcher goes in integration/harness. The server
+//     has to keep what it has confirmed when it is killed.
 //  2. Give it an ack deadline, or what the broker has for that, of ackDeadline, and no limit of deliveries.
 //  3. A function that connects to it and consumes by the adapter, with workerConcurrency handlers at once, until ctx ends.
 //     Add it to the map consumers by its name: the workers are this test binary, started again, and look it up there.
 //  4. A test that calls run with the two.
-//  5. The adapter and the broker's client in go.mod, with a replace as for the others.
+//  5. The adapter and the broker's client in integration/contrib/go.mod, and the adapter in go.work.
 //
 // Tests of one adapter alone are in a folder of its own, such as nats.
 package brokers

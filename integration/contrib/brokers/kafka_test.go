@@ -79,7 +79,7 @@ func (b *kafkaBroker) publish(ctx context.Context, bodies [][]byte) error {
 func (b *kafkaBroker) left(ctx context.Context) (int, error) {
 	lags, err := b.admin.Lag(ctx, b.topic)
 	if shards := (&kadm.ShardErrors{}); errors.As(err, &shards) {
-		return messages, nil // a connection from before the broker was killed: nothing is known, and the next one is new
+		return 1, nil // a connection from before the broker was killed: nothing is known, and the next one is new
 	} else if err != nil {
 		return 0, err
 	}

@@ -26,9 +26,6 @@ const (
 )
 
 const (
-	messages = 2000
-	copies   = messages * 3 / 10
-	refusals = messages / 100 // see kindOf
 	slowTime = ackDeadline * 3 / 2
 	failures = 2 // of a failing message
 )
@@ -48,7 +45,7 @@ func kindOf(id int) kind {
 }
 
 // published returns all messages with their copies, mixed: a copy comes at the same time as its message, or much later.
-func published() []message {
+func published(messages, copies int) []message {
 	all := make([]message, 0, messages+copies)
 	for id := range messages {
 		all = append(all, message{ID: id, Kind: kindOf(id)})

@@ -2,7 +2,6 @@ package brokers
 
 import (
 	"context"
-	"errors"
 	"testing"
 	"time"
 
@@ -113,18 +112,17 @@ func (b *natsBroker) left(ctx context.Context) (int, error) {
 }
 
 func (b *natsBroker) parked(ctx context.Context) ([][]byte, error) {
-	consumer, err := b.js.OrderedConsumer(ctx, "DEAD", jetstream.OrderedConsumerConfig{})
+	stream, err := b.js.Stream(ctx, "DEAD")
 	if err != nil {
 		return nil, err
 	}
 	var bodies [][]byte
-	for {
-		msg, err := consumer.Next(jetstream.FetchMaxWait(time.Second))
-		if errors.Is(err, nats.ErrTimeout) {
-			return bodies, nil
-		} else if err != nil {
+	for i := range stream.CachedInfo().State.LastSeq {
+		msg, err := stream.GetMsg(ctx, i+1)
+		if err != nil {
 			return nil, err
 		}
-		bodies = append(bodies, msg.Data())
+		bodies = append(bodies, msg.Data)
 	}
+	return bodies, nil
 }

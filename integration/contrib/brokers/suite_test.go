@@ -13,15 +13,14 @@ import (
 )
 
 const (
-	workers     = 3
-	workerKills = 12
-	brokerKills = 3
-	runLimit    = 10 * time.Minute // of one run, on a busy machine
-	pollEvery   = 20 * time.Millisecond
+	workers   = 3
+	runLimit  = 10 * time.Minute // of one run, on a busy machine
+	pollEvery = 20 * time.Millisecond
 )
 
 // suite is one run with one broker.
 type suite struct {
+	size
 	t       *testing.T
 	name    string
 	broker  broker
@@ -34,12 +33,12 @@ type suite struct {
 func run(t *testing.T, name string, b broker) {
 	t.Helper()
 	db := testdb.New(t)
-	s := &suite{t: t, name: name, broker: b, dsn: db.DSN(), pool: db.Pool(t)}
+	s := &suite{size: newSize(), t: t, name: name, broker: b, dsn: db.DSN(), pool: db.Pool(t)}
 	ctx, cancel := context.WithTimeout(t.Context(), runLimit)
 	defer cancel()
 
 	b.start(t)
-	all := published()
+	all := published(s.messages, s.copies())
 	require.NoError(t, b.publish(ctx, bodies(all)))
 	for i := range s.workers {
 		s.startWorker(i)
@@ -53,14 +52,14 @@ func run(t *testing.T, name string, b broker) {
 // worker ends by itself, as in a deploy: that is no excuse for a redelivery.
 func (s *suite) disturb(ctx context.Context) {
 	s.t.Helper()
-	const step = messages / (workerKills + 1)
-	for kill := range workerKills {
+	step := s.messages / (s.workerKills + 1)
+	for kill := range s.workerKills {
 		s.await(ctx, "progress", func() bool { return s.count(ctx, `SELECT count(*) FROM effects`) > kill*step })
-		if kill%(workerKills/brokerKills) == 1 {
+		if kill%(s.workerKills/s.brokerKills) == 1 {
 			s.killBroker(ctx)
 		}
 		s.killWorker(ctx, kill%workers)
-		if kill == workerKills/2 {
+		if kill == s.workerKills/2 {
 			s.deploy((kill + 1) % workers)
 		}
 	}
@@ -99,7 +98,7 @@ func (s *suite) noteKill(ctx context.Context, worker any, after time.Duration, k
 func (s *suite) finish(ctx context.Context) {
 	s.t.Helper()
 	s.await(ctx, "an effect of each message", func() bool {
-		return s.count(ctx, `SELECT count(DISTINCT message) FROM effects`) == messages-refusals
+		return s.count(ctx, `SELECT count(DISTINCT message) FROM effects`) == s.messages-s.refusals()
 	})
 	s.await(ctx, "an empty queue", func() bool {
 		left, err := s.broker.left(ctx)

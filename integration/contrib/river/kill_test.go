@@ -13,25 +13,21 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/txidem/txidem-go/integration/harness/child"
+	"github.com/txidem/txidem-go/integration/harness/need"
 	"github.com/txidem/txidem-go/integration/harness/testdb"
-)
-
-const (
-	messages = 1400
-	copies   = 600 // more jobs, for messages that have one: 30 % of all
-	kills    = 24
 )
 
 // Workers are killed with SIGKILL, and jobs outlast their deadline: each message charges once and has one receipt, each job
 // is completed, and none is worked more often than River's schedule has it.
 func TestKilledWorkers(t *testing.T) {
 	t.Parallel()
+	messages, copies, kills := need.Size(350, 1400), need.Size(150, 600), need.Size(6, 24) // 30 % are duplicates
 	db := testdb.New(t)
 	pool := db.Pool(t, func(c *pgxpool.Config) { c.MaxConns = 16 })
 	leader, err := busyClient(pool, "nothing", river.FetchCooldownDefault) // maintains, so that no victim does
 	require.NoError(t, err)
 	require.NoError(t, leader.Start(context.Background())) // it ends with Stop
-	_, err = leader.InsertMany(t.Context(), jobs())
+	_, err = leader.InsertMany(t.Context(), jobs(messages, copies))
 	require.NoError(t, err)
 
 	child.KillWorkers(t, 3, kills, 1500*time.Millisecond, envDSN+"="+db.DSN())
@@ -57,7 +53,7 @@ func TestKilledWorkers(t *testing.T) {
 }
 
 // jobs returns those for all messages and their copies, half of which come right behind their original.
-func jobs() []river.InsertManyParams {
+func jobs(messages, copies int) []river.InsertManyParams {
 	var all, late []river.InsertManyParams
 	for n := range messages {
 		job := river.InsertManyParams{Args: Charge{ID: fmt.Sprint("m", n), Cents: n}}

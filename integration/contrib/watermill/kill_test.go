@@ -12,25 +12,21 @@ import (
 
 	"github.com/txidem/txidem-go/integration/harness/await"
 	"github.com/txidem/txidem-go/integration/harness/child"
+	"github.com/txidem/txidem-go/integration/harness/need"
 	"github.com/txidem/txidem-go/integration/harness/testdb"
-)
-
-const (
-	messages = 1400
-	copies   = 600 // published once more: 30 % of all
-	kills    = 24
 )
 
 // Workers are killed with SIGKILL, and handlers outlast the ack deadline: each message charges once and has one receipt,
 // and none is delivered again without a wait.
 func TestKilledWorkers(t *testing.T) {
 	t.Parallel()
+	messages, copies, kills := need.Size(420, 1400), need.Size(180, 600), need.Size(6, 24) // 30 % are duplicates
 	db := testdb.New(t)
 	pool := db.Pool(t, func(c *pgxpool.Config) { c.MaxConns = connections })
-	publish(t, pool)
+	publish(t, pool, messages, copies)
 	child.KillWorkers(t, 3, kills, 1500*time.Millisecond, envDSN+"="+db.DSN())
 	before := count(t, pool, `SELECT count(*) FROM charges`)
-	finish(t, pool)
+	finish(t, pool, messages)
 
 	t.Logf("%d kills, after which %d charges were left; %d deliveries, %d failed, %d of them past the ack deadline", kills,
 		messages-before, count(t, pool, `SELECT count(*) FROM deliveries`),
@@ -52,7 +48,7 @@ func TestKilledWorkers(t *testing.T) {
 }
 
 // publish puts the messages and their copies into the topics, and a last one into each.
-func publish(t *testing.T, pool *pgxpool.Pool) {
+func publish(t *testing.T, pool *pgxpool.Pool, messages, copies int) {
 	t.Helper()
 	publisher, err := newPublisher(pool)
 	require.NoError(t, err)
@@ -76,7 +72,7 @@ func publish(t *testing.T, pool *pgxpool.Pool) {
 }
 
 // finish works until the last message of each topic is charged, and all receipts are printed.
-func finish(t *testing.T, pool *pgxpool.Pool) {
+func finish(t *testing.T, pool *pgxpool.Pool, messages int) {
 	t.Helper()
 	router, err := newRouter(pool)
 	require.NoError(t, err)

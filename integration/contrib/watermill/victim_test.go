@@ -53,16 +53,30 @@ func (l *ledger) charge(ctx context.Context, tx pgx.Tx, msg *message.Message) er
 		time.Sleep(time.Duration(n%10) * time.Millisecond)
 		return nil
 	}
-	var before int
-	err = l.pool.QueryRow(ctx, `SELECT count(*) FROM deliveries WHERE message = $1`, msg.UUID).Scan(&before)
+	delivered, err := l.delivered(ctx, msg)
 	switch {
-	case err != nil || before > 0:
+	case err != nil || delivered:
 		return err
 	case slow:
-		time.Sleep(2 * ackDeadline) // the work, which looks at no context
-		return nil
+		<-ctx.Done() // the ack deadline
+		return l.awaitRedelivery(context.WithoutCancel(ctx), msg)
 	default:
 		return errors.New("not today")
+	}
+}
+
+// delivered reports whether another delivery of the message has finished.
+func (l *ledger) delivered(ctx context.Context, msg *message.Message) (found bool, err error) {
+	err = l.pool.QueryRow(ctx, `SELECT EXISTS (SELECT FROM deliveries WHERE message = $1)`, msg.UUID).Scan(&found)
+	return found, err
+}
+
+// awaitRedelivery keeps the handler running until another delivery has found the message in flight.
+func (l *ledger) awaitRedelivery(ctx context.Context, msg *message.Message) error {
+	for ; ; time.Sleep(20 * time.Millisecond) {
+		if delivered, err := l.delivered(ctx, msg); err != nil || delivered {
+			return err
+		}
 	}
 }
 

@@ -6,12 +6,12 @@ import (
 	"slices"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	kafkatx "github.com/txidem/txidem-go/contrib/kafka"
+	"github.com/txidem/txidem-go/integration/contrib/brokers/internal/flaky"
 	"github.com/txidem/txidem-go/integration/harness/await"
 	"github.com/txidem/txidem-go/txidem"
 )
@@ -37,33 +37,28 @@ func (j *journal) of(partition int32) []string {
 	return slices.Clone(j.calls[partition])
 }
 
-// A record that fails holds up those behind it in its partition, and no others. It is tried again after a pause, so that one
-// that fails for a second is called a few times, and not in a hot loop.
+// A record that fails holds up those behind it in its partition, and no others. It is retried after a delay.
 func TestOrder(t *testing.T) {
 	t.Parallel()
 	q := newTopic(t, 2)
 	q.publish(0, "a", "b", "c")
 	var j journal
-	var began time.Time
-	q.consume(func(_ context.Context, r *kgo.Record) error {
+	var b flaky.Handler[*kgo.Record]
+	var first sync.Once
+	q.consume(func(ctx context.Context, r *kgo.Record) error {
 		j.add(r)
 		if string(r.Value) != "b" {
 			return nil
 		}
-		if began.IsZero() {
-			began = time.Now()
+		first.Do(func() {
 			q.publish(1, "x", "y")
 			q.awaitCommitted(1, 2)
-		}
-		if time.Since(began) < time.Second {
-			return errors.New("not yet")
-		}
-		return nil
+		})
+		return b.Handle(ctx, r)
 	}, kafkatx.Config{Concurrency: 2})
 	q.awaitCommitted(0, 3)
-	calls := j.of(0)
-	require.Equal(t, []string{"a", "b", "c"}, slices.Compact(slices.Clone(calls)))
-	require.LessOrEqual(t, len(calls), 5, "b at 0, and then at least 0.5 s and 1.5 s after")
+	require.Equal(t, []string{"a", "b", "b", "b", "c"}, j.of(0))
+	b.RequireBackoff(t)
 	require.Equal(t, []string{"x", "y"}, j.of(1))
 	require.Empty(t, q.letters())
 }

@@ -71,13 +71,17 @@ func TestRevoked(t *testing.T) {
 	q.consume(c.handle, kafkatx.Config{Concurrency: 2})
 	await.Until(t, "both at work", func() bool { return c.atWork.Load() == 2 })
 	var second atomic.Int32
+	var beats heartbeats
 	q.consume(func(context.Context, *kgo.Record) error {
 		second.Add(1)
 		return nil
-	}, kafkatx.Config{})
+	}, kafkatx.Config{}, kgo.WithHooks(&beats))
 	await.Until(t, "a partition to be taken away", func() bool { return q.owned() == 1 })
-	givenOn := func() bool { return q.owned() == 2 }
-	require.Never(t, givenOn, 500*time.Millisecond, 10*time.Millisecond, "the handler has not ended")
+	enough := beats.after(5)
+	await.Until(t, "heartbeats, any of which would announce a further rebalance", func() bool {
+		require.NotEqual(t, 2, q.owned(), "the handler has not ended")
+		return enough()
+	})
 	require.Zero(t, q.committed(0)+q.committed(1))
 	close(c.finish)
 	q.awaitCommitted(0, 1)
@@ -177,11 +181,13 @@ func TestSlowHandler(t *testing.T) {
 	q := newTopic(t, 1)
 	q.publish(0, "a")
 	var calls atomic.Int32
+	var beats heartbeats
+	perSession := int64(kafkaserver.SessionTimeout() / heartbeatInterval)
 	q.consume(func(context.Context, *kgo.Record) error {
 		calls.Add(1)
-		time.Sleep(2 * kafkaserver.SessionTimeout())
+		await.Until(t, "the heartbeats of two session timeouts", beats.after(2*perSession))
 		return nil
-	}, kafkatx.Config{})
+	}, kafkatx.Config{}, kgo.WithHooks(&beats))
 	q.awaitCommitted(0, 1)
 	require.EqualValues(t, 1, calls.Load())
 }

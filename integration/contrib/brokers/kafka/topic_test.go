@@ -74,7 +74,7 @@ func (q *topic) options(more ...kgo.Opt) []kgo.Opt {
 		kgo.ConsumerGroup(q.name),
 		kgo.ConsumeTopics(q.name),
 		kgo.SessionTimeout(kafkaserver.SessionTimeout()),
-		kgo.HeartbeatInterval(100 * time.Millisecond),
+		kgo.HeartbeatInterval(heartbeatInterval),
 		kgo.AutoCommitInterval(100 * time.Millisecond),
 	}, more...)
 }

@@ -34,6 +34,8 @@ func TestDrain(t *testing.T) {
 	q.publish("copy")
 	<-atWork
 	<-waiting
+	// A pull request that reached the server after the copy was returned could receive it again.
+	await.Until(t, "the idle handler's pull request", func() bool { return q.info().NumWaiting > 0 })
 
 	ended := make(chan error)
 	go func() { ended <- stop() }()

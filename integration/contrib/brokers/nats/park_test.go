@@ -7,7 +7,6 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
@@ -111,7 +110,8 @@ func TestGiveUpOnWhatEndsWorkers(t *testing.T) {
 // unconfirmed is a JetStream that takes longer than AckWait for its first publication, and then loses the confirmation.
 type unconfirmed struct {
 	jetstream.JetStream
-	lost atomic.Bool
+	block func()
+	lost  atomic.Bool
 }
 
 func (u *unconfirmed) PublishMsg(
@@ -119,7 +119,7 @@ func (u *unconfirmed) PublishMsg(
 ) (*jetstream.PubAck, error) {
 	ack, err := u.JetStream.PublishMsg(ctx, msg, opts...)
 	if u.lost.CompareAndSwap(false, true) {
-		time.Sleep(2 * ackWait)
+		u.block()
 		return nil, errors.New("the connection is lost")
 	}
 	return ack, err
@@ -130,7 +130,7 @@ func TestDeadLetterTwice(t *testing.T) {
 	t.Parallel()
 	q := newQueue(t, jetstream.ConsumerConfig{AckWait: ackWait})
 	q.publish("{}")
-	lossy := &unconfirmed{JetStream: q.js}
+	lossy := &unconfirmed{JetStream: q.js, block: q.outlastAckWait}
 	q.js = lossy
 	q.consume(refuse, natstx.Config{})
 	q.settled()

@@ -104,6 +104,20 @@ func (q *queue) settled() {
 	})
 }
 
+// outlastAckWait returns once the server has twice redelivered a message that a separate consumer leaves unacknowledged. By
+// then it would also have redelivered any message that the adapter does not keep alive.
+func (q *queue) outlastAckWait() {
+	q.t.Helper()
+	control, err := q.js.CreateConsumer(q.t.Context(), "CHARGES", jetstream.ConsumerConfig{
+		AckWait: ackWait, MaxAckPending: 1, InactiveThreshold: await.Limit,
+	})
+	require.NoError(q.t, err)
+	for range 3 {
+		_, err := control.Next(jetstream.FetchMaxWait(await.Limit))
+		require.NoError(q.t, err)
+	}
+}
+
 // letters returns the dead letters.
 func (q *queue) letters() []*jetstream.RawStreamMsg {
 	q.t.Helper()

@@ -12,22 +12,11 @@ import (
 	"github.com/stretchr/testify/require"
 
 	natstx "github.com/txidem/txidem-go/contrib/nats"
+	"github.com/txidem/txidem-go/integration/contrib/brokers/internal/flaky"
 	"github.com/txidem/txidem-go/integration/harness/await"
 	"github.com/txidem/txidem-go/integration/harness/testdb"
 	"github.com/txidem/txidem-go/txidem"
 )
-
-// failsFor is a handler that fails for so long after its first call.
-func failsFor(d time.Duration) natstx.Handler {
-	var first atomic.Pointer[time.Time]
-	return func(context.Context, jetstream.Msg) error {
-		now := time.Now()
-		if first.CompareAndSwap(nil, &now) || now.Sub(*first.Load()) < d {
-			return errors.New("not yet")
-		}
-		return nil
-	}
-}
 
 // naive consumes as one does without the adapter: ack, or what nak does.
 func (q *queue) naive(handle natstx.Handler, nak func(jetstream.Msg, error) error) {
@@ -46,28 +35,31 @@ func (q *queue) naive(handle natstx.Handler, nak func(jetstream.Msg, error) erro
 	})
 }
 
-// A handler that fails for a second is called a few times in that second, and not hundreds of times.
+// A failed message is retried after a delay, not in a hot loop.
 func TestNoHotLoop(t *testing.T) {
 	t.Parallel()
 	t.Run("naive", func(t *testing.T) {
 		t.Parallel()
 		q := newQueue(t, jetstream.ConsumerConfig{})
 		q.publish("{}")
-		q.naive(failsFor(time.Hour), func(msg jetstream.Msg, _ error) error { return msg.Nak() })
+		fail := func(context.Context, jetstream.Msg) error { return errors.New("not yet") }
+		q.naive(fail, func(msg jetstream.Msg, _ error) error { return msg.Nak() })
 		await.Until(t, "a hot loop", func() bool { return q.deliveries() > 100 })
 	})
 	t.Run("adapter", func(t *testing.T) {
 		t.Parallel()
 		q := newQueue(t, jetstream.ConsumerConfig{})
 		q.publish("{}")
-		q.consume(failsFor(time.Second), natstx.Config{})
+		var handler flaky.Handler[jetstream.Msg]
+		q.consume(handler.Handle, natstx.Config{})
 		q.settled()
-		require.LessOrEqual(t, q.deliveries(), 3, "0, then at least 0.5 s and 1.5 s after the first")
+		handler.RequireBackoff(t)
+		require.Equal(t, 3, q.deliveries())
 	})
 }
 
-// charges is a handler with an effect in PostgreSQL that takes longer than AckWait, and fails the first time.
-func charges(t *testing.T) (handle natstx.Handler, charged func() int) {
+// charges is a handler with an effect in PostgreSQL that calls block in its transaction, and fails the first time.
+func charges(t *testing.T, block func()) (handle natstx.Handler, charged func() int) {
 	t.Helper()
 	pool := testdb.New(t).Pool(t)
 	_, err := pool.Exec(t.Context(), `CREATE TABLE charges (at timestamptz DEFAULT now())`)
@@ -81,9 +73,7 @@ func charges(t *testing.T) (handle natstx.Handler, charged func() int) {
 		if _, err := tx.Exec(ctx, `INSERT INTO charges DEFAULT VALUES`); err != nil {
 			return err
 		}
-		if _, err := tx.Exec(ctx, `SELECT pg_sleep(2.5)`); err != nil {
-			return err
-		}
+		block()
 		if call == 1 {
 			return errors.New("the first time")
 		}
@@ -103,10 +93,14 @@ func TestCopiesInFlightLeaveMaxDeliverAlone(t *testing.T) {
 	t.Run("naive", func(t *testing.T) {
 		t.Parallel()
 		q := newQueue(t, settings)
-		handle, charged := charges(t)
+		var naks atomic.Int32
+		handle, charged := charges(t, func() {
+			await.Until(t, "two redeliveries that find the message in flight", func() bool { return naks.Load() >= 2 })
+		})
 		q.publish("c-1")
 		for range 2 {
 			q.naive(handle, func(msg jetstream.Msg, err error) error {
+				naks.Add(1)
 				return msg.NakWithDelay(txidem.Settle(err, 1).After)
 			})
 		}
@@ -117,9 +111,9 @@ func TestCopiesInFlightLeaveMaxDeliverAlone(t *testing.T) {
 	t.Run("adapter", func(t *testing.T) {
 		t.Parallel()
 		q := newQueue(t, settings)
-		handle, charged := charges(t)
+		handle, charged := charges(t, q.outlastAckWait)
 		q.publish("c-1")
-		q.publish("c-1") // a real copy, which is in flight for five seconds
+		q.publish("c-1") // a real copy, which finds the first in flight
 		q.consume(handle, natstx.Config{Concurrency: 2})
 		q.settled()
 		require.Equal(t, 1, charged())

@@ -16,14 +16,17 @@ func testRecoveryLosesMessages(q *queue) {
 	q.t.Helper()
 	q.classic()
 	sockets := make(chan net.Conn, 10)
+	mayDial := make(chan struct{}, 1) // holds back the recovery until another consumer has the message
+	mayDial <- struct{}{}
 	conn, err := amqp.DialConfig(q.server.URL(), amqp.Config{
 		Dial: func(network, addr string) (net.Conn, error) {
+			<-mayDial
 			socket, err := amqp.DefaultDial(time.Minute)(network, addr)
 			sockets <- socket
 			return socket, err
 		},
 		Recovery: &amqp.Recovery{
-			ReconnectionConfig: &amqp.ReconnectionConfig{MaxRetryCount: 10, RetryInterval: 2 * time.Second},
+			ReconnectionConfig: &amqp.ReconnectionConfig{MaxRetryCount: 10, RetryInterval: 100 * time.Millisecond},
 		},
 	})
 	require.NoError(q.t, err)
@@ -44,6 +47,7 @@ func testRecoveryLosesMessages(q *queue) {
 		}
 		return ok
 	})
+	close(mayDial)
 	q.publish("lost")
 	require.Equal(q.t, "lost", string((<-messages).Body))
 	require.NoError(q.t, slow.Ack(false))

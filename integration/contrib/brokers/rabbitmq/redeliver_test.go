@@ -10,6 +10,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	rabbitmqtx "github.com/txidem/txidem-go/contrib/rabbitmq"
+	"github.com/txidem/txidem-go/integration/contrib/brokers/internal/flaky"
+	"github.com/txidem/txidem-go/integration/harness/await"
 	"github.com/txidem/txidem-go/txidem"
 )
 
@@ -26,7 +28,7 @@ func script(results ...error) (rabbitmqtx.Handler, <-chan amqp.Delivery) {
 
 var errNotYet = errors.New("not yet")
 
-// A handler that fails for a second is called a few times in that second, and not hundreds of times.
+// A failed message is retried after a delay, not in a hot loop.
 func testHotLoop(q *queue) {
 	q.t.Helper()
 	q.classic()
@@ -40,22 +42,11 @@ func testHotLoop(q *queue) {
 	}
 	require.NoError(q.t, channel.Close())
 
-	var first time.Time
-	calls := 0
-	done := make(chan struct{})
-	stop := q.consume(func(context.Context, amqp.Delivery) error {
-		if calls++; calls == 1 {
-			first = time.Now()
-		}
-		if time.Since(first) < time.Second {
-			return errNotYet
-		}
-		close(done)
-		return nil
-	}, rabbitmqtx.Config{})
-	<-done
+	var handler flaky.Handler[amqp.Delivery]
+	stop := q.consume(handler.Handle, rabbitmqtx.Config{})
+	await.Until(q.t, "a successful retry", handler.Succeeded)
 	require.NoError(q.t, stop())
-	require.LessOrEqual(q.t, calls, 3)
+	handler.RequireBackoff(q.t)
 	q.empty()
 }
 

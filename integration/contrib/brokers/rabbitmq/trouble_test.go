@@ -11,12 +11,14 @@ import (
 
 	rabbitmqtx "github.com/txidem/txidem-go/contrib/rabbitmq"
 	"github.com/txidem/txidem-go/integration/harness/await"
+	"github.com/txidem/txidem-go/integration/harness/need"
 	"github.com/txidem/txidem-go/integration/harness/rabbitserver"
 )
 
 // The tests that change the server's settings have one of their own, one after the other.
 func TestTrouble(t *testing.T) {
 	t.Parallel()
+	need.FullRun(t)
 	server := rabbitserver.Start(t)
 	t.Run("Alarm", func(t *testing.T) { testAlarm(newQueue(t, server)) })
 	t.Run("Rights", func(t *testing.T) { testRights(newQueue(t, server)) })

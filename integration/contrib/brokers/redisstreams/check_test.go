@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	redistx "github.com/txidem/txidem-go/contrib/redisstreams"
+	"github.com/txidem/txidem-go/integration/contrib/brokers/internal/flaky"
 	"github.com/txidem/txidem-go/integration/harness/await"
 	"github.com/txidem/txidem-go/integration/harness/child"
 	"github.com/txidem/txidem-go/integration/harness/redisserver"
@@ -98,7 +99,7 @@ func TestCluster(t *testing.T) {
 	cfg.DeadLetter = "{charges}:dead"
 	ctx, stop := context.WithCancel(t.Context())
 	ended := make(chan error, 1)
-	go func() { ended <- redistx.Consume(ctx, client, failsFor(time.Second), cfg) }()
+	go func() { ended <- redistx.Consume(ctx, client, new(flaky.Handler[redis.XMessage]).Handle, cfg) }()
 	q.publish("{}")
 	q.settled()
 	stop()

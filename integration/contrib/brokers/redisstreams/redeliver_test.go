@@ -14,22 +14,11 @@ import (
 	"github.com/stretchr/testify/require"
 
 	redistx "github.com/txidem/txidem-go/contrib/redisstreams"
+	"github.com/txidem/txidem-go/integration/contrib/brokers/internal/flaky"
 	"github.com/txidem/txidem-go/integration/harness/await"
 	"github.com/txidem/txidem-go/integration/harness/testdb"
 	"github.com/txidem/txidem-go/txidem"
 )
-
-// failsFor is a handler that fails for so long after its first call.
-func failsFor(d time.Duration) redistx.Handler {
-	var first atomic.Pointer[time.Time]
-	return func(context.Context, redis.XMessage) error {
-		now := time.Now()
-		if first.CompareAndSwap(nil, &now) || now.Sub(*first.Load()) < d {
-			return errors.New("not yet")
-		}
-		return nil
-	}
-}
 
 // naive consumes as one does without the adapter: what has not been acked is claimed when it is idle for so long.
 func (q *queue) naive(handle redistx.Handler, minIdle time.Duration) {
@@ -48,25 +37,30 @@ func (q *queue) naive(handle redistx.Handler, minIdle time.Duration) {
 	}
 }
 
-// A handler that fails for a second is called a few times in that second, and not hundreds of times.
+// A failed message is retried after a delay, not in a hot loop.
 func TestNoHotLoop(t *testing.T) {
 	t.Parallel()
 	t.Run("naive", func(t *testing.T) {
 		t.Parallel()
 		q := newQueue(t)
 		q.publish("{}")
-		handle, calls := counted(failsFor(time.Second))
-		q.naive(handle, 0)
-		require.Greater(t, calls.Load(), int32(3), "more than the adapter makes of it")
+		calls := 0
+		q.naive(func(context.Context, redis.XMessage) error {
+			if calls++; calls <= 100 { // with the adapter's backoff these retries would outlast the test
+				return errors.New("not yet")
+			}
+			return nil
+		}, 0)
+		require.Greater(t, calls, 100, "a hot loop")
 	})
 	t.Run("adapter", func(t *testing.T) {
 		t.Parallel()
 		q := newQueue(t)
 		q.publish("{}")
-		handle, calls := counted(failsFor(time.Second))
-		q.consume(handle, redistx.Config{})
+		var handler flaky.Handler[redis.XMessage]
+		q.consume(handler.Handle, redistx.Config{})
 		q.settled()
-		require.LessOrEqual(t, calls.Load(), int32(3), "0, then at least 0.5 s and 1.5 s after the first")
+		handler.RequireBackoff(t)
 	})
 }
 
@@ -80,8 +74,11 @@ func TestCopiesInFlight(t *testing.T) {
 	require.NoError(t, err)
 	id := func(msg redis.XMessage) string { return msg.Values["data"].(string) }
 	charge, charges := counted(func(context.Context, redis.XMessage) error { return nil })
+	var calls *atomic.Int32
 	handle, calls := counted(txidem.Wrap(guard, id, func(ctx context.Context, tx pgx.Tx, msg redis.XMessage) error {
-		if _, err := tx.Exec(ctx, `INSERT INTO charges SELECT FROM pg_sleep(3)`); err != nil {
+		// Five retries, each delayed by at least 500 ms, outlast MinIdle.
+		await.Until(t, "both deliveries and five retries of the duplicate", func() bool { return calls.Load() >= 2+5 })
+		if _, err := tx.Exec(ctx, `INSERT INTO charges DEFAULT VALUES`); err != nil {
 			return err
 		}
 		return charge(ctx, msg)
@@ -133,6 +130,13 @@ func TestWorkerDied(t *testing.T) {
 	require.Contains(t, log.String(), "id="+trimmed)
 }
 
+// A worker that holds a message sends four heartbeats per MinIdle and logs each one that fails. Six failures therefore
+// mean an outage longer than MinIdle.
+const (
+	missedHeartbeat  = "messages at work not claimed"
+	outageHeartbeats = 6
+)
+
 // A server that was away for longer than MinIdle does not have the messages of live workers taken over.
 func TestOutage(t *testing.T) {
 	t.Parallel()
@@ -147,12 +151,13 @@ func TestOutage(t *testing.T) {
 		}
 		return nil
 	})
+	missed := &logCounter{text: missedHeartbeat}
 	for range 4 {
-		q.consume(handle, redistx.Config{Concurrency: 2, MinIdle: 4 * minIdle})
+		q.consume(handle, redistx.Config{Concurrency: 2, MinIdle: 4 * minIdle, Logger: missed.logger()})
 	}
 	await.Receive(t, "a handler at work", atWork)
 	q.server.Kill()
-	time.Sleep(5 * minIdle) // the outage
+	missed.await(t, outageHeartbeats)
 	q.server.Restart()
 	q = &queue{t: t, client: q.server.Client()} // the other one goes on to fail for a while
 	q.publish("{}")
@@ -166,6 +171,7 @@ func TestOutage(t *testing.T) {
 func TestBusyDuringOutage(t *testing.T) {
 	t.Parallel()
 	const workers = 4
+	missed := &logCounter{text: missedHeartbeat}
 	q := newQueue(t)
 	atWork, finish := make(chan string, 100), make(chan struct{})
 	for range workers {
@@ -177,13 +183,13 @@ func TestBusyDuringOutage(t *testing.T) {
 			case <-t.Context().Done():
 			}
 			return nil
-		}, redistx.Config{MinIdle: 4 * minIdle})
+		}, redistx.Config{MinIdle: 4 * minIdle, Logger: missed.logger()})
 	}
 	for range workers {
 		await.Receive(t, "a handler at work", atWork)
 	}
 	q.server.Kill()
-	time.Sleep(5 * minIdle) // the outage
+	missed.await(t, workers*outageHeartbeats)
 	q.server.Restart()
 	q = &queue{t: t, client: q.server.Client()} // the other one goes on to fail for a while
 	finish <- struct{}{}
@@ -207,19 +213,6 @@ func TestTrimmedAtWork(t *testing.T) {
 	require.EqualValues(t, 2, calls.Load())
 }
 
-// signal is a log of which one line matters.
-type signal chan struct{}
-
-func (s signal) Write(line []byte) (int, error) {
-	if bytes.Contains(line, []byte("no new messages are taken")) {
-		select {
-		case s <- struct{}{}:
-		default:
-		}
-	}
-	return len(line), nil
-}
-
 // While every message fails, a worker does not read the whole stream.
 func TestEverythingFails(t *testing.T) {
 	t.Parallel()
@@ -233,14 +226,14 @@ func TestEverythingFails(t *testing.T) {
 	})
 	require.NoError(t, err)
 	var well atomic.Bool
-	full := make(signal, 1)
+	full := &logCounter{text: "no new messages are taken"}
 	q.consume(func(context.Context, redis.XMessage) error {
 		if !well.Load() {
 			return errors.New("the database is away")
 		}
 		return nil
-	}, redistx.Config{Concurrency: 8, Logger: slog.New(slog.NewTextHandler(full, nil))})
-	await.Receive(t, "a limit reached", full)
+	}, redistx.Config{Concurrency: 8, Logger: full.logger()})
+	full.await(t, 1)
 	pending := q.group().Pending
 	require.GreaterOrEqual(t, pending, int64(most))
 	require.Less(t, pending, int64(most+8))

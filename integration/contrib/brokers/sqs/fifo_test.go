@@ -3,6 +3,7 @@ package test
 import (
 	"context"
 	"errors"
+	"slices"
 	"sync"
 	"testing"
 
@@ -13,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	sqstx "github.com/txidem/txidem-go/contrib/sqs"
+	"github.com/txidem/txidem-go/integration/harness/await"
 	"github.com/txidem/txidem-go/txidem"
 )
 
@@ -33,7 +35,15 @@ func TestGroups(t *testing.T) {
 	})
 	var mu sync.Mutex
 	var calls []string
+	othersDone := func() bool {
+		mu.Lock()
+		defer mu.Unlock()
+		return slices.Contains(calls, "dead:2") && slices.Contains(calls, "refused:2") && slices.Contains(calls, "other:2")
+	}
 	q.consume(func(_ context.Context, msg types.Message) error {
+		if *msg.Body == "fails:2" && msg.Attributes[receiveCount] == "3" {
+			await.Until(t, "the other groups to finish while this one is blocked", othersDone)
+		}
 		mu.Lock()
 		defer mu.Unlock()
 		calls = append(calls, *msg.Body)

@@ -2,7 +2,6 @@ package test
 
 import (
 	"context"
-	"errors"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -12,28 +11,21 @@ import (
 	"github.com/stretchr/testify/require"
 
 	sqstx "github.com/txidem/txidem-go/contrib/sqs"
+	"github.com/txidem/txidem-go/integration/contrib/brokers/internal/flaky"
+	"github.com/txidem/txidem-go/integration/harness/await"
 	"github.com/txidem/txidem-go/integration/harness/testdb"
 	"github.com/txidem/txidem-go/txidem"
 )
 
-// A handler that fails for a second is called a few times in that second, and not again and again.
+// A failed message is retried after a delay, not in a hot loop.
 func TestNoHotLoop(t *testing.T) {
 	t.Parallel()
 	q := newQueue(t, nil)
 	q.send("x")
-	var calls atomic.Int32
-	var first time.Time
-	q.consume(func(context.Context, types.Message) error {
-		if calls.Add(1) == 1 {
-			first = time.Now()
-		}
-		if time.Since(first) < time.Second {
-			return errors.New("not yet")
-		}
-		return nil
-	}, sqstx.Config{})
+	var handler flaky.Handler[types.Message]
+	q.consume(handler.Handle, sqstx.Config{})
 	q.settled()
-	require.LessOrEqual(t, calls.Load(), int32(3), "0, then at least one second and two after the first")
+	handler.RequireBackoff(t)
 }
 
 // Neither a handler slower than VisibilityTimeout nor a copy that waits for it uses up maxReceiveCount: with 1, both are
@@ -48,12 +40,18 @@ func TestCopiesInFlightLeaveMaxReceiveCountAlone(t *testing.T) {
 	guard, err := txidem.New(pool, &txidem.Config{Consumer: "ledger", InFlightWait: 100 * time.Millisecond})
 	require.NoError(t, err)
 	id := func(msg types.Message) string { return *msg.Body }
+	var calls atomic.Int32
 	handle := txidem.Wrap(guard, id, func(ctx context.Context, tx pgx.Tx, _ types.Message) error {
-		_, err := tx.Exec(ctx, `INSERT INTO charges SELECT FROM pg_sleep(3)`)
+		// Five retries, each delayed by at least 500 ms, outlast VisibilityTimeout.
+		await.Until(t, "both deliveries and five retries of the duplicate", func() bool { return calls.Load() >= 2+5 })
+		_, err := tx.Exec(ctx, `INSERT INTO charges DEFAULT VALUES`)
 		return err
 	})
 	q.send("c-1", "c-1")
-	q.consume(handle, sqstx.Config{Concurrency: 2})
+	q.consume(func(ctx context.Context, msg types.Message) error {
+		calls.Add(1)
+		return handle(ctx, msg)
+	}, sqstx.Config{Concurrency: 2})
 	q.settled()
 	var charges int
 	require.NoError(t, pool.QueryRow(t.Context(), `SELECT count(*) FROM charges`).Scan(&charges))
