@@ -1,36 +1,27 @@
 package cli
 
 import (
-	"context"
 	"testing"
-	"time"
 
-	"github.com/jackc/pgx/v5/pgxpool"
-	"github.com/stretchr/testify/require"
-
-	"github.com/txidem/txidem-go/cmd/txidem/internal/doctor"
-	"github.com/txidem/txidem-go/txidem"
+	"github.com/txidem/txidem-go/integration/harness/testdb"
 )
+
+// withClock returns a call for whose sessions one of the server's clock functions returns the given SQL expression.
+func withClock(t *testing.T, db *testdb.DB, function, expression string) call {
+	t.Helper()
+	execute(t, db, `CREATE OR REPLACE FUNCTION public.`+function+`() RETURNS timestamptz LANGUAGE sql RETURN `+expression)
+	return with(db.DSN(), "search_path", "public,pg_catalog")
+}
 
 // A machine whose clock is wrong gives its messages wrong times.
 func TestDoctorOfTheClock(t *testing.T) {
 	t.Parallel()
-	_, pool := migrated(t, nil)
-	o := doctor.Options{Table: func(context.Context, *pgxpool.Pool) (*txidem.Config, error) {
-		return &txidem.Config{Schema: "public", Table: "txidem_messages"}, nil
-	}}
-	for ahead, want := range map[time.Duration]doctor.Severity{
-		0: "", time.Minute: doctor.Advice, -time.Hour: doctor.Advice, time.Hour: doctor.Broken,
+	db, _ := migrated(t, nil)
+	for ahead, want := range map[string][]string{
+		"0": {}, "1 minute": {"advice clock"}, "-1 hour": {"advice clock"}, "1 hour": {"broken clock"},
 	} {
-		o.Now = func() time.Time { return time.Now().Add(ahead) }
-		found, err := doctor.Examine(t.Context(), pool.Config(), o)
-		require.NoError(t, err)
-		if want == "" {
-			require.Empty(t, found)
-			continue
-		}
-		require.Len(t, found, 1)
-		require.Equal(t, "clock", found[0].Name)
-		require.Equal(t, want, found[0].Severity, ahead)
+		t.Run(ahead, func(t *testing.T) {
+			withClock(t, db, "clock_timestamp", `pg_catalog.clock_timestamp() - interval '`+ahead+`'`).requireFindings(t, want)
+		})
 	}
 }

@@ -10,15 +10,14 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
+	"github.com/txidem/txidem-go/integration/harness/need"
 	"github.com/txidem/txidem-go/integration/harness/pgbouncer"
 )
 
 // A pooler that gives each transaction another connection loses what pgx prepares, unless it carries that along.
 func TestDoctorBehindPgBouncer(t *testing.T) {
 	t.Parallel()
-	if !pgbouncer.Installed() {
-		t.Skip("needs pgbouncer on the PATH")
-	}
+	need.Program(t, "pgbouncer", "pgbouncer")
 	db, _ := migrated(t, nil)
 	through := func(settings ...string) string {
 		config, err := pgx.ParseConfig(db.DSN())

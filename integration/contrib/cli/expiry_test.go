@@ -39,7 +39,8 @@ func TestPlainYear(t *testing.T) {
 func TestPartitionedYear(t *testing.T) {
 	t.Parallel()
 	db := testdb.New(t)
-	cli := on(db)
+	// The clock is frozen so that all runs of maintain agree on the partitions, even across a week boundary.
+	cli := withClock(t, db, "now", `timestamptz '`+time.Now().Format(time.RFC3339)+`'`)
 	cli.env = append(cli.env, "TXIDEM_RETENTION=ledger=365d,email=365d", "TXIDEM_PARTITION_BY=week")
 	cli.ok(t, "migrate", "up")
 	empty := dump(t, db)

@@ -1,7 +1,9 @@
 package cli
 
 import (
+	"fmt"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -39,7 +41,8 @@ func TestImportOfBabelQueue(t *testing.T) {
 func TestImportIntoPartitions(t *testing.T) {
 	t.Parallel()
 	l := newLedger(t)
-	const id = "019b0000-0000-7000-8000-000000000000" // 2025-12-08
+	made := time.Now().Add(-365 * day).UnixMilli()
+	id := fmt.Sprintf("%08x-%04x-7000-8000-000000000000", made>>16, made&0xffff) // a UUIDv7
 	l.process(t, id)
 	l.process(t, "without a time")
 	cli := on(l.db)

@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/txidem/txidem-go/integration/harness/await"
+	"github.com/txidem/txidem-go/integration/harness/need"
 	"github.com/txidem/txidem-go/integration/harness/pgbouncer"
 )
 
@@ -75,9 +76,7 @@ func TestDefaultsOfTheRole(t *testing.T) {
 // command prepares must not be in the way of the next.
 func TestBehindPgBouncer(t *testing.T) {
 	t.Parallel()
-	if !pgbouncer.Installed() {
-		t.Skip("needs pgbouncer on the PATH")
-	}
+	need.Program(t, "pgbouncer", "pgbouncer")
 	l := newLedger(t)
 	config, err := pgx.ParseConfig(l.db.DSN())
 	require.NoError(t, err)
