@@ -224,7 +224,8 @@ func TestPipelineOfUnusualStatements(t *testing.T) {
 func TestPipelineOverDeadConnections(t *testing.T) {
 	t.Parallel()
 	fixture.InEveryMode(t, func(t *testing.T, mode func(*pgxpool.Config)) {
-		w := fixture.New(t, mode, fixture.Conns(3), func(c *pgxpool.Config) { c.MinConns = 3 }, fixture.Retries(txidem.RetryPolicy{MaxAttempts: 1}))
+		w := fixture.New(t, mode, fixture.Conns(3), func(c *pgxpool.Config) { c.MinConns = 3 },
+			fixture.Retries(txidem.RetryPolicy{MaxAttempts: 1}))
 		forms := forms(w)
 		for id, fn := range forms {
 			for _, want := range []txidem.Outcome{txidem.Processed, txidem.Duplicate} {

@@ -236,7 +236,7 @@ func TestGoroutinesOnOneTransaction(t *testing.T) {
 			require.Error(t, await.Receive(t, "a rejected statement", returned))
 		}
 		require.NoError(t, locking.Rollback(ctx))
-		<-returned
+		require.NoError(t, <-returned)
 		return nil
 	})
 	require.ErrorIs(t, err, txidem.ErrTxBusy)

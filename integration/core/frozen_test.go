@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/txidem/txidem-go/integration/harness/fixture"
+	"github.com/txidem/txidem-go/integration/harness/testdb"
 	"github.com/txidem/txidem-go/txidem"
 )
 
@@ -23,7 +24,7 @@ END LOOP; END'`
 // log is cut.
 func TestRecordsWhoseTransactionIsForgotten(t *testing.T) {
 	t.Parallel()
-	server := fixture.StartLocal(t)
+	server := testdb.StartLocal(t, nil)
 	ctx := t.Context()
 	pool, err := pgxpool.New(ctx, server.DSN())
 	require.NoError(t, err)

@@ -97,7 +97,8 @@ func TestIDsThatCannotBeStored(t *testing.T) {
 	var sent fixture.Statements
 	g := fixture.NewGuard(t, w.DB.Pool(t, sent.Install), &txidem.Config{Consumer: fixture.Consumer})
 	for _, id := range []string{
-		strings.Repeat("a", fixture.MaxIDBytes+1), random(fixture.MaxIDBytes + 1), strings.Repeat(fixture.Composed, fixture.MaxIDBytes/2) + "a",
+		strings.Repeat("a", fixture.MaxIDBytes+1), random(fixture.MaxIDBytes + 1),
+		strings.Repeat(fixture.Composed, fixture.MaxIDBytes/2) + "a",
 		"a\x00b", "\xff", "\xed\xa0\x80", "\xc3",
 	} {
 		_, processErr := g.Process(t.Context(), id, w.OK)

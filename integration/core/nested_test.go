@@ -134,7 +134,9 @@ func TestGuardInAGuardOverWhatCannotBeCompared(t *testing.T) {
 	t.Parallel()
 	w := fixture.New(t)
 	guard := func(label string) *txidem.Guard {
-		g, err := txidem.New(labelled{[]string{label}, w.Pool}, &txidem.Config{Consumer: fixture.Consumer, InFlightWait: time.Millisecond})
+		g, err := txidem.New(labelled{[]string{label}, w.Pool}, &txidem.Config{
+			Consumer: fixture.Consumer, InFlightWait: time.Millisecond,
+		})
 		require.NoError(t, err)
 		return g
 	}

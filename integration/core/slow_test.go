@@ -102,7 +102,9 @@ func TestOtherHandlersSlowerThanIdleLimit(t *testing.T) {
 func TestStatementTimeoutShorterThanTheWait(t *testing.T) {
 	t.Parallel()
 	w := fixture.New(t, fixture.Conns(8))
-	g := fixture.NewGuard(t, w.DB.Pool(t, fixture.SessionSetting("statement_timeout", fixture.ShortTimeout)), &txidem.Config{Consumer: fixture.Consumer})
+	g := fixture.NewGuard(t, w.DB.Pool(t, fixture.SessionSetting("statement_timeout", fixture.ShortTimeout)), &txidem.Config{
+		Consumer: fixture.Consumer,
+	})
 	db := w.OpenSQL(func(t *testing.T, cfg *pgx.ConnConfig) *sql.DB {
 		cfg.RuntimeParams["statement_timeout"] = fixture.ShortTimeout
 		return fixture.SQLDrivers["pgx"](t, cfg)
@@ -124,10 +126,11 @@ func TestStatementTimeoutShorterThanTheWait(t *testing.T) {
 			return txidem.WrapBatch(g, fixture.Itself, w.InsertAll)(t.Context(), []string{"m"})[0].Err
 		},
 		"ClaimTx": func() error {
-			return pgx.BeginFunc(t.Context(), w.DB.Pool(t, fixture.SessionSetting("statement_timeout", fixture.ShortTimeout)), func(tx pgx.Tx) error {
-				_, err := g.ClaimTx(t.Context(), tx, "m")
-				return err
-			})
+			return pgx.BeginFunc(t.Context(), w.DB.Pool(t, fixture.SessionSetting("statement_timeout", fixture.ShortTimeout)),
+				func(tx pgx.Tx) error {
+					_, err := g.ClaimTx(t.Context(), tx, "m")
+					return err
+				})
 		},
 		"ClaimSQL": func() error {
 			return openSQL(t, db)(t.Context(), func(tx sqlTx) error {
@@ -154,7 +157,9 @@ func TestStatementTimeoutShorterThanTheWait(t *testing.T) {
 func TestStatementTimeoutInABatch(t *testing.T) {
 	t.Parallel()
 	w := fixture.New(t, fixture.Conns(8))
-	g := fixture.NewGuard(t, w.DB.Pool(t, fixture.SessionSetting("statement_timeout", fixture.ShortTimeout)), &txidem.Config{Consumer: fixture.Consumer})
+	g := fixture.NewGuard(t, w.DB.Pool(t, fixture.SessionSetting("statement_timeout", fixture.ShortTimeout)), &txidem.Config{
+		Consumer: fixture.Consumer,
+	})
 	held := w.Hold(w.Guard, "b")
 	results := txidem.WrapBatch(g, fixture.Itself, w.InsertAll)(t.Context(), []string{"a", "b", "c"})
 	require.NoError(t, results[0].Err)

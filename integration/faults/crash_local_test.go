@@ -4,7 +4,6 @@ import (
 	"context"
 	"os"
 	"strconv"
-	"strings"
 	"testing"
 
 	"github.com/jackc/pgx/v5"
@@ -13,6 +12,7 @@ import (
 
 	"github.com/txidem/txidem-go/integration/harness/await"
 	"github.com/txidem/txidem-go/integration/harness/pgserver"
+	"github.com/txidem/txidem-go/integration/harness/testdb"
 	"github.com/txidem/txidem-go/txidem"
 )
 
@@ -43,17 +43,12 @@ func size(t *testing.T, env string, usual int) int {
 // for a size: then it must not pass unseen.
 func startLocal(t *testing.T, settings map[string]string) *pgserver.Local {
 	t.Helper()
-	server, err := pgserver.StartLocal(t.Context(), pgserver.Options{Settings: settings})
-	if err != nil && strings.Contains(err.Error(), "no folder with initdb and postgres") && !sizeAsked() {
-		t.Skipf("needs PostgreSQL server binaries (initdb, postgres): install them or set TXIDEM_PGBIN\n%v", err)
-	}
-	require.NoError(t, err)
-	t.Cleanup(func() {
-		if err := server.Stop(context.WithoutCancel(t.Context())); err != nil {
-			t.Error(err)
+	defer func() {
+		if t.Skipped() && sizeAsked() {
+			t.Error("a size was requested for a test that cannot run")
 		}
-	})
-	return server
+	}()
+	return testdb.StartLocal(t, settings)
 }
 
 func sizeAsked() bool {

@@ -82,7 +82,9 @@ func TestLeaseThatHasEnded(t *testing.T) {
 			lapse(w)
 			require.ErrorIs(t, stale.Confirm(t.Context()), txidem.ErrLeaseLost, "nobody has taken it over, and it has ended")
 			require.ErrorIs(t, stale.Extend(t.Context(), time.Minute), txidem.ErrLeaseLost)
-			counts := fixture.DeliverConcurrently(t, 10, func(int) (txidem.Outcome, error) { return deliver(t.Context(), w.Guard, w.Pool, name) })
+			counts := fixture.DeliverConcurrently(t, 10, func(int) (txidem.Outcome, error) {
+				return deliver(t.Context(), w.Guard, w.Pool, name)
+			})
 			require.Equal(t, map[txidem.Outcome]int{txidem.Processed: 1, txidem.Duplicate: 9}, counts, name)
 			for doing, err := range map[string]error{
 				"Confirm": stale.Confirm(t.Context()),
@@ -447,7 +449,8 @@ func TestWrapLeaseIsLongOver(t *testing.T) {
 // The observer is told of a message that is leased although it is too old.
 func TestLeaseOfAnOldMessage(t *testing.T) {
 	t.Parallel()
-	w := fixture.New(t, fixture.Expiring, fixture.MadeAt(time.Now().Add(-2*fixture.Retention)), func(c *txidem.Config) { c.RunTooOld = true })
+	w := fixture.New(t, fixture.Expiring, fixture.MadeAt(time.Now().Add(-2*fixture.Retention)),
+		func(c *txidem.Config) { c.RunTooOld = true })
 	require.NoError(t, lease(w, "m").Confirm(t.Context()))
 	h := func(context.Context, *txidem.Lease, string) error { return nil }
 	require.NoError(t, txidem.WrapLease(w.Guard, time.Minute, fixture.Itself, h)(t.Context(), "n"))

@@ -72,7 +72,9 @@ func TestProcessResultIsRefused(t *testing.T) {
 	w.RequireOutcome(txidem.Processed, "without", w.OK)
 	_, _, err = txidem.ProcessResult(t.Context(), w.Guard, "without", w.Charge)
 	fixture.RequireResultError(t, err, "without")
-	_, _, err = txidem.ProcessResult(t.Context(), w.Guard, "fails", func(context.Context, pgx.Tx) (int, error) { return 1, fixture.ErrPoison })
+	_, _, err = txidem.ProcessResult(t.Context(), w.Guard, "fails", func(context.Context, pgx.Tx) (int, error) {
+		return 1, fixture.ErrPoison
+	})
 	require.ErrorIs(t, err, fixture.ErrPoison)
 	_, _, err = txidem.ProcessResult(t.Context(), w.Guard, "hides", func(ctx context.Context, tx pgx.Tx) (int, error) {
 		_, _ = tx.Exec(ctx, `SELECT 1/0`)

@@ -25,7 +25,7 @@ ON CONFLICT (message_id) DO UPDATE SET created_at = now(), expires_at = excluded
 RETURNING 1`
 
 // theirs is a consumer of theirs that claims in the transaction of its effect.
-func theirs(w *fixture.World, ctx context.Context, id string) error {
+func theirs(ctx context.Context, w *fixture.World, id string) error {
 	return pgx.BeginFunc(ctx, w.Pool, func(tx pgx.Tx) error {
 		tag, err := tx.Exec(ctx, theirClaim, id)
 		if err != nil || tag.RowsAffected() == 0 {
@@ -41,7 +41,9 @@ func newBabelQueue(t *testing.T, changes ...any) (*fixture.World, *txidem.Guard)
 	w := fixture.New(t, changes...)
 	_, err := migrations.Apply(t.Context(), w.Pool, &migrations.Config{BabelQueue: true})
 	require.NoError(t, err)
-	g := fixture.NewGuard(t, w.Pool, &txidem.Config{Consumer: fixture.Consumer, Layout: txidem.LayoutBabelQueue, Retention: fixture.Retention})
+	g := fixture.NewGuard(t, w.Pool, &txidem.Config{
+		Consumer: fixture.Consumer, Layout: txidem.LayoutBabelQueue, Retention: fixture.Retention,
+	})
 	require.NoError(t, g.Check(t.Context()))
 	return w, g
 }
@@ -77,7 +79,7 @@ func workTogether(w *fixture.World, g *txidem.Guard, workers int, ids []string) 
 		all.Go(func() {
 			for _, i := range rand.Perm(len(ids)) {
 				if worker%2 == 0 {
-					assertNoError(w.T, theirs(w, w.T.Context(), ids[i]))
+					assertNoError(w.T, theirs(w.T.Context(), w, ids[i]))
 					continue
 				}
 				for _, deliver := range fixture.EntryPoints {
@@ -119,7 +121,7 @@ func TestMoveFromBabelQueue(t *testing.T) {
 		}
 	}
 	once(old)
-	require.NoError(t, theirs(w, t.Context(), "theirs"))
+	require.NoError(t, theirs(t.Context(), w, "theirs"))
 	w.Exec(`INSERT INTO babelqueue_idempotency VALUES ('for ever', now() - interval '1 year', NULL), ('over', now(), now())`)
 	once(old, both)
 	w.Exec(`UPDATE babelqueue_idempotency SET expires_at = now() - interval '1 minute' WHERE message_id = 'm0'`)

@@ -135,7 +135,11 @@ func TestTimesInABatch(t *testing.T) {
 		{txidem.Duplicate, 0, txidem.Duplicate, 0, txidem.Unguarded},
 	} {
 		results := handle(t.Context(), []stamped{
-			{"b", now}, {"c", now.Add(-2 * fixture.Retention)}, {"a", time.Time{}}, {"d", now.Add(fixture.Retention)}, {"", now.Add(-2 * fixture.Retention)},
+			{"b", now},
+			{"c", now.Add(-2 * fixture.Retention)},
+			{"a", time.Time{}},
+			{"d", now.Add(fixture.Retention)},
+			{"", now.Add(-2 * fixture.Retention)},
 		})
 		for i, r := range results {
 			require.Equal(t, want[i], r.Outcome, "%+v", r)

@@ -60,7 +60,8 @@ func TestMoveToPartitions(t *testing.T) {
 		result, err := both.Move(t.Context(), txidem.MoveOptions{})
 		require.NoError(t, err)
 		require.Zero(t, result.Left)
-		require.GreaterOrEqual(t, result.Copied, int64(len(fixture.EntryPoints)), "at least those that only the old program has delivered")
+		require.GreaterOrEqual(t, result.Copied, int64(len(fixture.EntryPoints)),
+			"at least those that only the old program has delivered")
 		once(both, last)
 		for _, r := range last.ProcessBatch(t.Context(), ids, fixture.InsertRows) {
 			require.NoError(t, r.Err)
@@ -107,7 +108,8 @@ func TestMoveInParts(t *testing.T) {
 	seen, err := g.Seen(t.Context(), ids[7])
 	require.NoError(t, err)
 	require.False(t, seen, "it is forgotten in both tables")
-	require.Zero(t, w.Count(`SELECT count(*) FROM txidem_messages WHERE message_id = $1::text AND consumer = $2::text`, ids[7], fixture.Consumer))
+	require.Zero(t, w.Count(`SELECT count(*) FROM txidem_messages WHERE message_id = $1::text AND consumer = $2::text`,
+		ids[7], fixture.Consumer))
 }
 
 // While a table is replaced, a message can be replayed wherever its record is.

@@ -20,7 +20,9 @@ func TestDoorsToPartitions(t *testing.T) {
 	fixture.InEveryMode(t, func(t *testing.T, mode func(*pgxpool.Config)) {
 		w := fixture.New(t, fixture.PartitionedTable, fixture.PartitionedGuard(time.Now()), fixture.Expiring, mode, fixture.Conns(10))
 		for name, deliver := range fixture.EntryPoints {
-			counts := fixture.DeliverConcurrently(t, 10, func(int) (txidem.Outcome, error) { return deliver(t.Context(), w.Guard, w.Pool, name) })
+			counts := fixture.DeliverConcurrently(t, 10, func(int) (txidem.Outcome, error) {
+				return deliver(t.Context(), w.Guard, w.Pool, name)
+			})
 			require.Equal(t, map[txidem.Outcome]int{txidem.Processed: 1, txidem.Duplicate: 9}, counts, name)
 		}
 		w.RequireEffects(len(fixture.EntryPoints))
@@ -30,7 +32,8 @@ func TestDoorsToPartitions(t *testing.T) {
 // The seen-set, and a sweep, in partitions.
 func TestSeenSetInPartitions(t *testing.T) {
 	t.Parallel()
-	w := fixture.New(t, fixture.PartitionedTable, fixture.PartitionedGuard(time.Now()), fixture.Expiring, fixture.InFlightWait(100*time.Millisecond))
+	w := fixture.New(t, fixture.PartitionedTable, fixture.PartitionedGuard(time.Now()),
+		fixture.Expiring, fixture.InFlightWait(100*time.Millisecond))
 	w.RequireOutcome(txidem.Processed, "m", w.OK)
 	w.RequireSeenSet(w.Guard)
 	w.Age(2 * fixture.Retention)
@@ -42,7 +45,8 @@ func TestSeenSetInPartitions(t *testing.T) {
 // An old message whose record has expired is processed again where that is asked for, and keeps its place in the key.
 func TestExpiredRecordsInPartitions(t *testing.T) {
 	t.Parallel()
-	w := fixture.New(t, fixture.PartitionedTable, fixture.PartitionedGuard(time.Now().Add(-2*fixture.Retention)), fixture.Expiring, runTooOld)
+	w := fixture.New(t, fixture.PartitionedTable, fixture.PartitionedGuard(time.Now().Add(-2*fixture.Retention)),
+		fixture.Expiring, runTooOld)
 	for range 2 {
 		for name, deliver := range fixture.EntryPoints {
 			for _, want := range []txidem.Outcome{txidem.Processed, txidem.Duplicate} {
@@ -108,8 +112,11 @@ func TestInstantInTheKey(t *testing.T) {
 	tokyo := time.FixedZone("Tokyo", 9*60*60)
 	for i, same := range []time.Time{at, at.Add(999 * time.Nanosecond), at.In(tokyo)} {
 		for _, mode := range fixture.WarmModes {
-			outcome, err := fixture.NewGuard(t, w.DB.Pool(t, fixture.ExecMode(mode)), &txidem.Config{Consumer: fixture.Consumer, Layout: txidem.LayoutPartitioned}).
-				Process(t.Context(), "m", func(ctx context.Context, tx pgx.Tx) error { return fixture.InsertRow(ctx, tx) }, txidem.WithMessageTime(same))
+			outcome, err := fixture.NewGuard(t, w.DB.Pool(t, fixture.ExecMode(mode)), &txidem.Config{
+				Consumer: fixture.Consumer, Layout: txidem.LayoutPartitioned,
+			}).
+				Process(t.Context(), "m", func(ctx context.Context, tx pgx.Tx) error { return fixture.InsertRow(ctx, tx) },
+					txidem.WithMessageTime(same))
 			require.NoError(t, err)
 			if i > 0 {
 				require.Equal(t, txidem.Duplicate, outcome)

@@ -70,13 +70,19 @@ func TestMixedConfigs(t *testing.T) {
 	guards := []*txidem.Guard{
 		w.Guard,
 		fixture.NewGuard(t, w.Pool, &txidem.Config{Consumer: fixture.Consumer, Retention: fixture.Retention}),
-		fixture.NewGuard(t, w.Pool, &txidem.Config{Consumer: fixture.Consumer, Retention: fixture.Retention, MessageTime: func(string) (time.Time, bool) { return at, true }}),
-		fixture.NewGuard(t, w.Pool, &txidem.Config{Consumer: fixture.Consumer, Retention: fixture.Retention / 4, RunTooOld: true, MessageTime: func(string) (time.Time, bool) { return at, true }}),
+		fixture.NewGuard(t, w.Pool, &txidem.Config{
+			Consumer: fixture.Consumer, Retention: fixture.Retention, MessageTime: func(string) (time.Time, bool) { return at, true },
+		}),
+		fixture.NewGuard(t, w.Pool, &txidem.Config{
+			Consumer: fixture.Consumer, Retention: fixture.Retention / 4, RunTooOld: true, MessageTime: func(string) (time.Time, bool) { return at, true },
+		}),
 	}
 	for n := range 40 {
 		for name, deliver := range fixture.EntryPoints {
 			id := fmt.Sprint(name, n)
-			counts := fixture.DeliverConcurrently(t, 8, func(i int) (txidem.Outcome, error) { return deliver(t.Context(), guards[i%4], w.Pool, id) })
+			counts := fixture.DeliverConcurrently(t, 8, func(i int) (txidem.Outcome, error) {
+				return deliver(t.Context(), guards[i%4], w.Pool, id)
+			})
 			require.Equal(t, map[txidem.Outcome]int{txidem.Processed: 1, txidem.Duplicate: 7}, counts, name)
 		}
 	}

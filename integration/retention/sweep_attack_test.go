@@ -178,7 +178,9 @@ func TestSweepWhoseCommitIsNotAnswered(t *testing.T) {
 				}
 				return pgproxy.Pass
 			})
-			result, err := fixture.NewGuard(t, pool, &txidem.Config{Consumer: fixture.Consumer, Retention: time.Hour}).Sweep(t.Context(), fixture.QuickSweep)
+			result, err := fixture.NewGuard(t, pool, &txidem.Config{
+				Consumer: fixture.Consumer, Retention: time.Hour,
+			}).Sweep(t.Context(), fixture.QuickSweep)
 			require.NoError(t, err)
 			require.Positive(t, result.Unconfirmed)
 			require.Equal(t, 20_000, int(result.Deleted+result.Unconfirmed))

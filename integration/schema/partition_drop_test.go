@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/txidem/txidem-go/integration/harness/fixture"
+	"github.com/txidem/txidem-go/integration/harness/testdb"
 	"github.com/txidem/txidem-go/migrations"
 )
 
@@ -240,7 +241,7 @@ func (p partitions) takeSteps(partition string, steps []string) {
 // WAL of a server is everybody's.
 func TestDroppingWritesNothing(t *testing.T) {
 	t.Parallel()
-	pool, err := pgxpool.New(t.Context(), fixture.StartLocal(t).DSN())
+	pool, err := pgxpool.New(t.Context(), testdb.StartLocal(t, nil).DSN())
 	require.NoError(t, err)
 	t.Cleanup(pool.Close)
 	startAtNoon(t, pool)

@@ -28,12 +28,6 @@ type Bouncer struct {
 	port uint16
 }
 
-// Installed reports whether there is a pgbouncer on the PATH.
-func Installed() bool {
-	_, err := exec.LookPath("pgbouncer")
-	return err == nil
-}
-
 // program skips the test if PgBouncer is not installed.
 func program(tb testing.TB) string {
 	tb.Helper()

@@ -9,6 +9,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"github.com/txidem/txidem-go/integration/harness/need"
 	"github.com/txidem/txidem-go/integration/harness/testdb"
 )
 
@@ -90,6 +91,7 @@ func (r *recorder) Errorf(f string, a ...any) { r.errors = append(r.errors, fmt.
 
 func TestInvariantSeesAnOpenTransaction(t *testing.T) {
 	t.Parallel()
+	need.FullRun(t) // both checks run into their time limit
 	db := testdb.New(t)
 	pool := db.Pool(t)
 	tx, err := pool.Begin(t.Context())
