@@ -2,15 +2,13 @@ module github.com/txidem/txidem-go/cmd/txidem
 
 go 1.25.0
 
-replace github.com/txidem/txidem-go => ../../
-
 require (
 	github.com/dustin/go-humanize v1.1.0
 	github.com/jackc/pgx/v5 v5.13.0
 	github.com/schollz/progressbar/v3 v3.19.1
 	github.com/spf13/cobra v1.10.2
 	github.com/spf13/pflag v1.0.10
-	github.com/txidem/txidem-go v0.0.0-00010101000000-000000000000
+	github.com/txidem/txidem-go v0.0.0-20261225010623-20ff11ed0895
 	github.com/xhit/go-str2duration/v2 v2.1.0
 	golang.org/x/term v0.45.0
 )

@@ -2,11 +2,9 @@ module github.com/txidem/txidem-go/contrib/otel
 
 go 1.25.0
 
-replace github.com/txidem/txidem-go => ../../
-
 require (
 	github.com/jackc/pgx/v5 v5.13.0
-	github.com/txidem/txidem-go v0.0.0-00010101000000-000000000000
+	github.com/txidem/txidem-go v0.0.0-20261225010623-20ff11ed0895
 	go.opentelemetry.io/otel v1.46.0
 	go.opentelemetry.io/otel/metric v1.46.0
 	go.opentelemetry.io/otel/trace v1.46.0

@@ -2,12 +2,10 @@ module github.com/txidem/txidem-go/contrib/rabbitmq
 
 go 1.25.0
 
-replace github.com/txidem/txidem-go => ../../
-
 require (
 	github.com/jackc/pgx/v5 v5.13.0
 	github.com/rabbitmq/amqp091-go v1.17.0
-	github.com/txidem/txidem-go v0.0.0-00010101000000-000000000000
+	github.com/txidem/txidem-go v0.0.0-20261225010623-20ff11ed0895
 )
 
 require (

@@ -2,11 +2,9 @@ module github.com/txidem/txidem-go/contrib/redis
 
 go 1.25.0
 
-replace github.com/txidem/txidem-go => ../../
-
 require (
 	github.com/redis/go-redis/v9 v9.22.0
-	github.com/txidem/txidem-go v0.0.0-00010101000000-000000000000
+	github.com/txidem/txidem-go v0.0.0-20261225010623-20ff11ed0895
 )
 
 require (

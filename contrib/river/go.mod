@@ -2,14 +2,12 @@ module github.com/txidem/txidem-go/contrib/river
 
 go 1.25.0
 
-replace github.com/txidem/txidem-go => ../../
-
 require (
 	github.com/jackc/pgx/v5 v5.13.0
 	github.com/riverqueue/river v0.44.1
 	github.com/riverqueue/river/riverdriver/riverpgxv5 v0.44.1
 	github.com/riverqueue/river/rivertype v0.44.1
-	github.com/txidem/txidem-go v0.0.0-00010101000000-000000000000
+	github.com/txidem/txidem-go v0.0.0-20261225010623-20ff11ed0895
 )
 
 require (
