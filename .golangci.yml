@@ -84,7 +84,7 @@ linters:
       - path: integration/
         linters: [gosec]
       # What fails while a server or listener that is done with is cleaned up changes nothing.
-      - path: integration/pg(server|bouncer)/
+      - path: integration/harness/pg(server|bouncer)/
         linters: [errcheck]
       # testdb's functions are called with t by tests and read as such.
       - path: integration/harness/testdb/

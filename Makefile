@@ -1,24 +1,22 @@
-# Needs Go with a C compiler, and Docker or a PostgreSQL server's binaries; see CONTRIBUTING, "Getting a server".
-# test/versions needs npm on Linux x64 as well, and so has test/brokers for SQS; lint downloads its linter.
+# make demo and make test need Go, and Docker or PostgreSQL's server binaries. CONTRIBUTING.md lists what the other targets need.
 
-SHIPPED := . cmd/txidem cmd/txidemvet contrib/http contrib/kafka contrib/nats contrib/otel contrib/rabbitmq \
-	contrib/redis contrib/redisstreams contrib/river contrib/sqs contrib/watermill
-MODULES := $(SHIPPED) cmd/txidem/test contrib/http/test contrib/otel/test contrib/river/test contrib/watermill/test \
-	integration integration/contrib/brokers integration/contrib/peers examples/payments
+SHIPPED := . $(patsubst %/go.mod,%,$(wildcard cmd/*/go.mod contrib/*/go.mod))
+MODULES := $(SHIPPED) integration integration/contrib examples/payments
+SUITE := $(addprefix ./integration/,core schema retention batch records)
+ADAPTERS := $(addprefix test/,brokers http otel redis river watermill)
+
 GOLANGCI_LINT := go run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0
-TESTS := test/unit test/integration test/cli test/vet test/otel test/brokers test/river test/watermill test/redis test/http \
-	test/example test/peers test/imports
-# lint has vet in it
-TEST := go test -race -vet=off -timeout 40m
+ACTIONLINT := go run github.com/rhysd/actionlint/cmd/actionlint@v1.7.12
+# go test, with a list of skips at the end. lint runs vet. Tests mostly wait for a server, so more run than there are cores.
+GOTEST := go run ./integration/harness/gotest -vet=off -count=1 -timeout 60m -parallel 4
+# Flags of the targets that test one part. FLAGS=-short gives the quick pass that CI runs.
+FLAGS ?= -race
 FUZZTIME ?= 30s
 VERSIONS ?= 14 15 16 17 18
 FAULTS ?= .
-ROOT ?= .
 
 .DEFAULT_GOAL := help
-.PHONY: help demo test $(TESTS) test/babelqueue test/engine citus test/protocol test/faults test/versions soak soak/crash \
-	bench bench/quick bench/processor bench/size bench/retention bench/peers bench/otel \
-	picture lint vulnerabilities sbom house fmt cover fuzz tidy
+.PHONY: $(ADAPTERS) $(shell sed -n 's/^\([a-z/]*\):.*/\1/p' Makefile)
 
 help: ## show this help
 	@awk -F ':.*## ' '/^[a-z\/]+:.*## / { printf "  make %-18s %s\n", $$1, $$2 }' Makefile
@@ -26,69 +24,78 @@ help: ## show this help
 demo: ## charge payments exactly once while workers are killed (ARGS='-messages 500 -broker redis')
 	cd examples/payments && go run . $(ARGS)
 
-test: $(TESTS) ## all but test/faults, with the race detector where the program under test is in the test itself
+test: ## the unit tests and one pass of the integration suite
+	$(GOTEST) -short $(SUITE) ./integration/txidemtest ./integration/docs ./...
+
+ci: ## what a change must pass; .ci/run first installs what it needs
+	@CI=true TXIDEM_SERVER=local .ci/steps 'test TXIDEM_SERVER=docker' lint test/install test/compat test/unit test/vet \
+		'test/contrib FLAGS=-short' 'test/faults FLAGS=-short' 'test/harness FLAGS=-short'
+
+test/all: ## every test at full size, with the race detector and on each PostgreSQL version
+	@.ci/steps test/unit test/integration test/allocations test/harness test/engine test/vet test/contrib test/bench \
+		test/faults test/protocol test/install 'test/compat SHORT=' test/versions
 
 test/unit: ## tests that need no server
-	$(TEST) ./...
+	$(GOTEST) $(FLAGS) ./...
 
-test/integration: ## the suite against a PostgreSQL that it finds or starts
-	cd integration && $(TEST) $$(go list ./... | grep -v /faults)
-	cd integration && go test -run TestAllocations . # which the race detector would add to
+test/integration: ## the suite in every exec mode, isolation level and layout, and through PgBouncer
+	$(GOTEST) $(FLAGS) $(SUITE) ./integration/txidemtest ./integration/docs
 
-test/cli: ## the command line, with goose, tern, golang-migrate, Atlas and psql (needs postgresql-client)
-	cd cmd/txidem && $(TEST) ./...
-	cd cmd/txidem/test && go test -timeout 40m ./... # it runs the program: there is nothing for the race detector in it
+test/allocations: ## the allocation limits, which the race detector would exceed
+	$(GOTEST) -run TestAllocations ./integration/core
 
-test/vet: ## the check for handlers, cmd/txidemvet, and what it says of those in this repository: nothing
-	cd cmd/txidemvet && go test ./... && go build -o ../../bin/txidemvet .
-	@set -e; vet=$$PWD/bin/txidemvet; for m in . contrib/http contrib/river contrib/watermill examples/payments; do \
-		(cd $$m && go vet -vettool=$$vet ./...); done
+test/contrib: ## every adapter, the CLI and the demo; test/brokers, http, otel, redis, river and watermill run one part
+	$(GOTEST) $(FLAGS) $$(go list ./integration/contrib/... | grep -v /peers) ./cmd/txidem/... ./examples/payments/...
 
-test/otel: ## traces and metrics, contrib/otel; without prometheus and promtool the dashboard and the alerts are skipped
-	cd contrib/otel/test && $(TEST) . && go test ./schema
+$(ADAPTERS): test/%:
+	$(GOTEST) $(FLAGS) ./integration/contrib/$*/...
 
-test/brokers: ## the adapters of message brokers, against real ones that are killed under load; what is not there is skipped
-	cd integration/contrib/brokers && $(TEST) ./...
+test/cli: ## the CLI, with goose, tern, golang-migrate, Atlas and psql
+	$(GOTEST) $(FLAGS) ./cmd/txidem/... ./integration/contrib/cli
 
-test/river: ## the River workers, contrib/river, while workers are killed
-	cd contrib/river/test && $(TEST) .
+test/babelqueue: ## a Python producer sends payments with duplicates, and a Go consumer charges each once
+	$(GOTEST) -v ./integration/contrib/babelqueue
 
-test/watermill: ## the Watermill adapter, contrib/watermill, while workers are killed
-	cd contrib/watermill/test && $(TEST) .
+test/example: ## the demo
+	$(GOTEST) $(FLAGS) ./examples/payments/...
 
-test/redis: ## the store in Redis, against servers that it starts and kills; without redis-server most of it is skipped
-	cd contrib/redis && $(TEST) ./...
+test/vet: ## txidemvet, which must also find nothing in this repository's handlers
+	$(GOTEST) ./cmd/txidemvet/...
+	go build -o bin/txidemvet ./cmd/txidemvet
+	go vet -vettool="$(CURDIR)/bin/txidemvet" ./... ./contrib/http ./contrib/river ./contrib/watermill ./examples/payments/...
 
-test/example: ## the tests of the demo
-	cd examples/payments && $(TEST) ./...
+test/harness: ## the test harness and the fault proxy
+	$(GOTEST) $(FLAGS) ./integration/harness/... ./integration/pgproxy
 
-test/peers: ## the tests of the comparison with other libraries
-	cd integration/contrib/peers && $(TEST) ./...
+test/bench: ## the benchmarks' own code
+	$(GOTEST) $(FLAGS) ./integration/bench/... ./integration/contrib/peers
 
-test/babelqueue: ## with the real code of BabelQueue's Go library (BABELQUEUE=/path/to/babelqueue-go)
-	integration/_babelqueue/run "$(BABELQUEUE)" -v
+test/install: test/imports ## install every shipped module from a git URL and from module zips; fails on a stale pin
+	.ci/pins check
+	$(GOTEST) -v ./integration/install
 
-test/http: ## the tests of the Idempotency-Key middleware, contrib/http
-	cd contrib/http/test && $(TEST) .
-
-test/imports: ## what a user of the library compiles: pgx, and nothing else
+test/imports: ## a user of the library compiles pgx and nothing else
 	.ci/imports
 
-test/engine: ## what holds on an engine that speaks PostgreSQL's protocol, as a table (DSN=postgres://…)
-	cd integration/engine && TXIDEM_DSN="$(DSN)" go test -count=1 -parallel 8
+test/compat: SHORT = -short
+test/compat: ## the API, CLI, returned values and stored data of earlier releases still work
+	$(GOTEST) $(SHORT) ./integration/compat/...
 
-citus: ## build Citus from a checkout, and run test/engine on three servers of it (CITUS=/path/to/citus)
-	integration/engine/citus "$(CITUS)"
+test/engine: ## what holds on an engine that speaks PostgreSQL's protocol, as a table (DSN=postgres://…)
+	$(if $(DSN),TXIDEM_SERVER=dsn TXIDEM_DSN="$$DSN") $(GOTEST) -parallel 8 ./integration/engine
+
+citus: ## test/engine on three servers of an installed Citus (TXIDEM_PGBIN=/path/to/its/bin)
+	TXIDEM_CITUS=1 $(GOTEST) -parallel 8 ./integration/engine
 
 test/protocol: ## search all states of a model of the protocol, docs/protocol.md; needs spin and gcc
 	integration/protocol/run
 
 test/faults: ## break deliveries at every point of the wire, kill servers and workers; prints a table
-	cd integration/faults && $(TEST) -count=1 -run "$(FAULTS)"
+	$(GOTEST) $(FLAGS) -parallel 2 -run "$(FAULTS)" ./integration/faults
 
-test/versions: ## the suite on PostgreSQL 14 to 18, on server binaries from npm (VERSIONS='14 18')
-	cd integration && ../.ci/versions "$(VERSIONS)" go test -count=1 -timeout 40m $(ARGS) .
-	cd cmd/txidem/test && ../../../.ci/versions 12 go test -count=1 -run TestDoctorOfAnOldServer .
+test/versions: ## the suite on PostgreSQL 14 to 18, from conda-forge or the official images (VERSIONS='14 18' ARGS=-short)
+	.ci/versions "$(VERSIONS)" $(GOTEST) $(ARGS) $(SUITE)
+	.ci/versions 12 $(GOTEST) -run TestDoctorOfAnOldServer ./integration/contrib/cli
 
 soak: ## 100 000 messages, 30 % duplicates, faults all along
 	cd integration && FAULTS_SOAK=100000 go test -count=1 -timeout 90m -v -run TestSoak ./faults
@@ -112,36 +119,29 @@ bench/size: ## a claim in tables of 0, 1 M and 10 M records; writes bench/size.j
 bench/retention: ## deliveries while 5 M expired records are removed; writes bench/retention.json (20 minutes, 5 GB of disk)
 	cd integration && go run ./bench -retention 10000000 -json bench/retention.json $(ARGS)
 
-bench/peers: ## beside other libraries; writes peers/result.json (2 minutes; BABELQUEUE=/path/to/babelqueue-go adds that one)
-	integration/contrib/peers/run -json result.json $(ARGS)
+bench/peers: ## compare with other libraries; writes integration/contrib/peers/result.json (2 minutes)
+	cd integration/contrib/peers && go run . -json result.json $(ARGS)
 
 bench/otel: ## what traces and metrics add to a delivery; printed only
-	cd contrib/otel/test && go test -run '^$$' -bench . .
+	go test -run '^$$' -bench . ./integration/contrib/otel
 
-picture: ## the panels of the dashboard over three minutes of deliveries; writes contrib/otel/operations/dashboard.svg
-	cd contrib/otel/test && go test -run 'TestDashboard$$' -picture ../operations/dashboard.svg .
-
-lint: ## golangci-lint with a closed list, gofumpt and go vet, in every module
-	@set -e; for m in $(MODULES); do echo "lint $$m"; \
-		(cd $$m && $(GOLANGCI_LINT) run --allow-parallel-runners ./...); done
+lint: ## golangci-lint (with gofumpt and go vet) on every module, and actionlint
+	$(GOLANGCI_LINT) run --allow-parallel-runners $(MODULES:%=./%/...) ./integration/compat/testdata/*probe
+	$(ACTIONLINT) .github/workflows/*.yml
 
 vulnerabilities: ## known ones in what users get, and the checksums of its dependencies
-	.ci/vulnerabilities $(SHIPPED)
+	.ci/unpublished .ci/vulnerabilities $(SHIPPED)
 
 sbom: ## the library's bill of materials, in sbom.json (CycloneDX)
-	go run github.com/CycloneDX/cyclonedx-gomod/cmd/cyclonedx-gomod@v1.10.0 mod -type library -json -output sbom.json
-
-house: ## files, lines, function lengths and undocumented names of a checkout (ROOT=., this one)
-	@cd integration && go run ./house "$(abspath $(ROOT))"
+	GOWORK=off go run github.com/CycloneDX/cyclonedx-gomod/cmd/cyclonedx-gomod@v1.10.0 mod -type library -json -output sbom.json
 
 fmt: ## format every module
-	@set -e; for m in $(MODULES); do (cd $$m && $(GOLANGCI_LINT) fmt ./...); done
+	$(GOLANGCI_LINT) fmt
 
-cover: ## coverage of the library by its own tests, test/integration and test/example; in cover.out
+cover: ## statement coverage of the library by the unit, integration, engine and demo tests; in cover.out
 	@rm -rf bin/cover && mkdir -p bin/cover
-	@set -e; library=$$(go list ./... | paste -sd, -); for m in . integration examples/payments; do \
-		(cd $$m && go test -timeout 20m -coverpkg="$$library" $$(go list ./... | grep -v /faults) \
-			-args -test.gocoverdir=$(CURDIR)/bin/cover); done
+	$(GOTEST) -coverpkg="$$(go list ./... | paste -sd, -)" $(SUITE) $(addprefix ./integration/,txidemtest engine pgproxy) \
+		./... ./examples/payments/... -args -test.gocoverdir="$(CURDIR)/bin/cover"
 	go tool covdata textfmt -i bin/cover -o cover.out
 	go tool cover -func=cover.out
 
@@ -152,5 +152,10 @@ fuzz: ## run every fuzz test for FUZZTIME each (default 30s)
 		done; \
 	done
 
+pins: ## make cmd/ and contrib/ require the library's latest commit, or a release (TAG=v1.2.0)
+	.ci/pins raise $(TAG)
+	@$(MAKE) --no-print-directory tidy
+
 tidy: ## tidy every module
-	@set -e; for m in $(MODULES); do (cd $$m && go mod tidy); done
+	@set -e; for m in $(MODULES) cmd/txidemvet/handlercheck/testdata; do .ci/unpublished go -C $$m mod tidy; done
+	@go list -deps -test work >/dev/null # updates go.work.sum
