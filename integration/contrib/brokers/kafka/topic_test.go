@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	kafkatx "github.com/txidem/txidem-go/contrib/kafka"
+	"github.com/txidem/txidem-go/integration/contrib/brokers/internal/background"
 	"github.com/txidem/txidem-go/integration/harness/await"
 	"github.com/txidem/txidem-go/integration/harness/kafkaserver"
 )
@@ -79,30 +80,19 @@ func (q *topic) options(more ...kgo.Opt) []kgo.Opt {
 	}, more...)
 }
 
-// start runs one of the adapter's functions until stop is called, which returns what it does.
-func (q *topic) start(consume func(context.Context) error) (stop func() error) {
-	ctx, cancel := context.WithCancel(q.t.Context())
-	ended := make(chan error, 1)
-	go func() { ended <- consume(ctx) }()
-	stop = func() error {
-		cancel()
-		err := <-ended
-		ended <- err
-		return err
-	}
-	q.t.Cleanup(func() { _ = stop() })
-	return stop
-}
-
 // consume runs Consume. cfg may be empty.
 func (q *topic) consume(handle kafkatx.Handler, cfg kafkatx.Config, more ...kgo.Opt) (stop func() error) {
 	q.complete(&cfg)
-	return q.start(func(ctx context.Context) error { return kafkatx.Consume(ctx, q.options(more...), handle, &cfg) })
+	return background.Run(q.t, func(ctx context.Context) error {
+		return kafkatx.Consume(ctx, q.options(more...), handle, &cfg)
+	})
 }
 
 func (q *topic) consumeBatches(handle kafkatx.BatchHandler, cfg kafkatx.Config) (stop func() error) {
 	q.complete(&cfg)
-	return q.start(func(ctx context.Context) error { return kafkatx.ConsumeBatches(ctx, q.options(), handle, &cfg) })
+	return background.Run(q.t, func(ctx context.Context) error {
+		return kafkatx.ConsumeBatches(ctx, q.options(), handle, &cfg)
+	})
 }
 
 func (q *topic) complete(cfg *kafkatx.Config) {

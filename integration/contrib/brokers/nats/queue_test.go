@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	natstx "github.com/txidem/txidem-go/contrib/nats"
+	"github.com/txidem/txidem-go/integration/contrib/brokers/internal/background"
 	"github.com/txidem/txidem-go/integration/harness/await"
 	"github.com/txidem/txidem-go/integration/harness/natsserver"
 )
@@ -71,17 +72,9 @@ func (q *queue) consume(handle natstx.Handler, cfg natstx.Config) (stop func() e
 		cfg.DeadLetter = "dead.charges"
 	}
 	cfg.Logger = slog.New(slog.DiscardHandler)
-	ctx, cancel := context.WithCancel(q.t.Context())
-	ended := make(chan error, 1)
-	go func() { ended <- natstx.Consume(ctx, q.js, q.consumer, handle, &cfg) }()
-	stop = func() error {
-		cancel()
-		err := <-ended
-		ended <- err
-		return err
-	}
-	q.t.Cleanup(func() { _ = stop() })
-	return stop
+	return background.Run(q.t, func(ctx context.Context) error {
+		return natstx.Consume(ctx, q.js, q.consumer, handle, &cfg)
+	})
 }
 
 func (q *queue) info() *jetstream.ConsumerInfo {

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	rabbitmqtx "github.com/txidem/txidem-go/contrib/rabbitmq"
+	"github.com/txidem/txidem-go/integration/contrib/brokers/internal/background"
 	"github.com/txidem/txidem-go/integration/harness/await"
 	"github.com/txidem/txidem-go/integration/harness/rabbitserver"
 )
@@ -75,17 +76,9 @@ func (q *queue) consume(handle rabbitmqtx.Handler, cfg rabbitmqtx.Config) (stop 
 	q.t.Helper()
 	cfg.DeadLetter = q.dead()
 	cfg.Logger = slog.New(slog.DiscardHandler)
-	ctx, cancel := context.WithCancel(q.t.Context())
-	ended := make(chan error, 1)
-	go func() { ended <- rabbitmqtx.Consume(ctx, q.dial, q.name, handle, &cfg) }()
-	stop = func() error {
-		cancel()
-		err := <-ended
-		ended <- err
-		return err
-	}
-	q.t.Cleanup(func() { _ = stop() })
-	return stop
+	return background.Run(q.t, func(ctx context.Context) error {
+		return rabbitmqtx.Consume(ctx, q.dial, q.name, handle, &cfg)
+	})
 }
 
 // lose has a worker of its own take a message and end without an answer.

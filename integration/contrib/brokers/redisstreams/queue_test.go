@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	redistx "github.com/txidem/txidem-go/contrib/redisstreams"
+	"github.com/txidem/txidem-go/integration/contrib/brokers/internal/background"
 	"github.com/txidem/txidem-go/integration/harness/await"
 	"github.com/txidem/txidem-go/integration/harness/redisserver"
 )
@@ -61,17 +62,9 @@ func config(cfg redistx.Config) *redistx.Config {
 // consume runs the adapter until stop is called, which returns what Consume does. cfg may be empty.
 func (q *queue) consume(handle redistx.Handler, cfg redistx.Config) (stop func() error) {
 	q.t.Helper()
-	ctx, cancel := context.WithCancel(q.t.Context())
-	ended := make(chan error, 1)
-	go func() { ended <- redistx.Consume(ctx, q.client, handle, config(cfg)) }()
-	stop = func() error {
-		cancel()
-		err := <-ended
-		ended <- err
-		return err
-	}
-	q.t.Cleanup(func() { _ = stop() })
-	return stop
+	return background.Run(q.t, func(ctx context.Context) error {
+		return redistx.Consume(ctx, q.client, handle, config(cfg))
+	})
 }
 
 // counted is handle, with a count of its calls.

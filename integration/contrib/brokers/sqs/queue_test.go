@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	sqstx "github.com/txidem/txidem-go/contrib/sqs"
+	"github.com/txidem/txidem-go/integration/contrib/brokers/internal/background"
 	"github.com/txidem/txidem-go/integration/harness/await"
 	"github.com/txidem/txidem-go/integration/harness/sqsserver"
 )
@@ -138,17 +139,9 @@ func (q *queue) consume(handle sqstx.Handler, cfg sqstx.Config) (stop func() err
 		cfg.DeadLetter = q.dead
 	}
 	cfg.Logger = slog.New(slog.DiscardHandler)
-	ctx, cancel := context.WithCancel(q.t.Context())
-	ended := make(chan error, 1)
-	go func() { ended <- sqstx.Consume(ctx, q.client, q.url, handle, &cfg) }()
-	stop = func() error {
-		cancel()
-		err := <-ended
-		ended <- err
-		return err
-	}
-	q.t.Cleanup(func() { _ = stop() })
-	return stop
+	return background.Run(q.t, func(ctx context.Context) error {
+		return sqstx.Consume(ctx, q.client, q.url, handle, &cfg)
+	})
 }
 
 // left returns how many messages are not deleted.
