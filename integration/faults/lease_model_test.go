@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strconv"
 	"testing"
 	"time"
 
@@ -344,7 +343,7 @@ func (m *leaseMachine) check(t *rapid.T) {
 // while others process, replay, forget and remember the same messages, and connections break: every answer and the database
 // are what a model says, and each lease of a message has a greater token than all before it.
 func TestLeaseModel(t *testing.T) {
-	setFlags(t, map[string]string{"rapid.checks": strconv.Itoa(size(t, envChecks, 40))})
+	setChecks(t, size(t, envChecks, 40))
 	b := newModelBench(t)
 	rapid.Check(t, func(t *rapid.T) { t.Repeat(b.leaseMachine().actions()) })
 	for _, command := range []string{"confirm", "extend", "release"} {

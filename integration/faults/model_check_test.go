@@ -49,7 +49,7 @@ func (b *modelBench) machine() *machine {
 // Random schedules of deliveries that end in every way, of copies in flight, joined claims, Forget, Seen and Remember, by
 // three workers: after each command the outcome and the database are what a model of two numbers for each message says.
 func TestModel(t *testing.T) {
-	setFlags(t, map[string]string{"rapid.checks": strconv.Itoa(size(t, envChecks, 60))})
+	setChecks(t, size(t, envChecks, 60))
 	b := newModelBench(t)
 	rapid.Check(t, func(t *rapid.T) {
 		m := b.machine()
@@ -78,10 +78,22 @@ func TestWrongModelIsFoundOut(t *testing.T) {
 	})
 }
 
+// setChecks makes rapid run n schedules from a fixed seed, unless -rapid.seed gives another. Under -short rapid would run
+// too few steps to reach every state.
+func setChecks(t *testing.T, n int) {
+	t.Helper()
+	flags := map[string]string{"rapid.checks": strconv.Itoa(n), "test.short": "false"}
+	if flag.Lookup("rapid.seed").Value.String() == "0" {
+		flags["rapid.seed"] = "1"
+	}
+	setFlags(t, flags)
+}
+
 // requireFoundOut asserts that the checks of a wrong model fail, and for which reason.
 func requireFoundOut(t *testing.T, reason string, check func(*rapid.T, *modelBench)) {
 	t.Helper()
-	setFlags(t, map[string]string{"rapid.checks": "60", "rapid.nofailfile": "true", "rapid.shrinktime": "1ms"})
+	setChecks(t, 60)
+	setFlags(t, map[string]string{"rapid.nofailfile": "true", "rapid.shrinktime": "1ms"})
 	b := newModelBench(t)
 	found := &verdict{TB: t}
 	done := make(chan struct{})
