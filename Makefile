@@ -2,7 +2,9 @@
 
 SHIPPED := . $(patsubst %/go.mod,%,$(wildcard cmd/*/go.mod contrib/*/go.mod))
 MODULES := $(SHIPPED) integration integration/contrib examples/payments
-SUITE := $(addprefix ./integration/,core schema retention batch records)
+# The integration suite is every package in integration/ that has no target of its own.
+SEPARATE := $(patsubst %,./integration/%/,bench compat engine faults install pgproxy)
+SUITE := $(filter-out $(SEPARATE),$(sort $(dir $(wildcard ./integration/*/*_test.go))))
 ADAPTERS := $(addprefix test/,brokers http otel redis river watermill)
 
 GOLANGCI_LINT := go run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0
@@ -25,7 +27,7 @@ demo: ## charge payments exactly once while workers are killed (ARGS='-messages 
 	cd examples/payments && go run . $(ARGS)
 
 test: ## the unit tests and one pass of the integration suite
-	$(GOTEST) -short $(SUITE) ./integration/txidemtest ./integration/docs ./...
+	$(GOTEST) -short $(SUITE) ./...
 
 ci: ## what a change must pass; .ci/run first installs what it needs
 	@CI=true TXIDEM_SERVER=local .ci/steps 'test TXIDEM_SERVER=docker' lint test/install test/compat test/unit test/vet \
@@ -39,13 +41,14 @@ test/unit: ## tests that need no server
 	$(GOTEST) $(FLAGS) ./...
 
 test/integration: ## the suite in every exec mode, isolation level and layout, and through PgBouncer
-	$(GOTEST) $(FLAGS) $(SUITE) ./integration/txidemtest ./integration/docs
+	$(GOTEST) $(FLAGS) $(SUITE)
 
 test/allocations: ## the allocation limits, which the race detector would exceed
 	$(GOTEST) -run TestAllocations ./integration/core
 
 test/contrib: ## every adapter, the CLI and the demo; test/brokers, http, otel, redis, river and watermill run one part
-	$(GOTEST) $(FLAGS) $$(go list ./integration/contrib/... | grep -v /peers) ./cmd/txidem/... ./examples/payments/...
+	$(GOTEST) $(FLAGS) $$(go list ./integration/contrib/... | grep -v /peers) $(addsuffix /...,$(wildcard ./contrib/*)) \
+		./cmd/txidem/... ./examples/payments/...
 
 $(ADAPTERS): test/%:
 	$(GOTEST) $(FLAGS) ./integration/contrib/$*/...
@@ -94,7 +97,7 @@ test/faults: ## break deliveries at every point of the wire, kill servers and wo
 	$(GOTEST) $(FLAGS) -parallel 2 -run "$(FAULTS)" ./integration/faults
 
 test/versions: ## the suite on PostgreSQL 14 to 18, from conda-forge or the official images (VERSIONS='14 18' ARGS=-short)
-	.ci/versions "$(VERSIONS)" $(GOTEST) $(ARGS) $(SUITE)
+	.ci/versions "$(VERSIONS)" $(GOTEST) $(ARGS) $(filter-out %/docs/ %/txidemtest/,$(SUITE))
 	.ci/versions 12 $(GOTEST) -run TestDoctorOfAnOldServer ./integration/contrib/cli
 
 soak: ## 100 000 messages, 30 % duplicates, faults all along
@@ -140,7 +143,7 @@ fmt: ## format every module
 
 cover: ## statement coverage of the library by the unit, integration, engine and demo tests; in cover.out
 	@rm -rf bin/cover && mkdir -p bin/cover
-	$(GOTEST) -coverpkg="$$(go list ./... | paste -sd, -)" $(SUITE) $(addprefix ./integration/,txidemtest engine pgproxy) \
+	$(GOTEST) -coverpkg="$$(go list ./... | paste -sd, -)" $(SUITE) ./integration/engine ./integration/pgproxy \
 		./... ./examples/payments/... -args -test.gocoverdir="$(CURDIR)/bin/cover"
 	go tool covdata textfmt -i bin/cover -o cover.out
 	go tool cover -func=cover.out
