@@ -14,7 +14,7 @@ const dsnVariable = "TXIDEM_EXAMPLE_DSN"
 func TestMain(m *testing.M) {
 	flag.Parse()
 	if skip := flag.Lookup("test.skip").Value; os.Getenv(dsnVariable) == "" && skip.String() == "" {
-		fmt.Println("migrations: ExampleApply and ExampleMaintain are left out: they need a database of their own in " + dsnVariable)
+		fmt.Println("migrations: integration/docs runs the database examples; to run them here, name an empty database in " + dsnVariable)
 		_ = skip.Set("^Example(Apply|Maintain)$")
 	}
 	os.Exit(m.Run())

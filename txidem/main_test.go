@@ -15,7 +15,7 @@ const dsnVariable = "TXIDEM_EXAMPLE_DSN"
 func TestMain(m *testing.M) {
 	flag.Parse()
 	if os.Getenv(dsnVariable) == "" {
-		fmt.Println("txidem: the examples are left out: they need a database of their own in " + dsnVariable)
+		fmt.Println("txidem: integration/docs runs the database examples; to run them here, name an empty database in " + dsnVariable)
 		skip := flag.Lookup("test.skip").Value
 		_ = skip.Set(strings.TrimPrefix(skip.String()+"|^Example", "|"))
 	}

@@ -14,7 +14,7 @@ const dsnVariable = "TXIDEM_EXAMPLE_DSN"
 func TestMain(m *testing.M) {
 	flag.Parse()
 	if os.Getenv(dsnVariable) == "" {
-		fmt.Println("watermilltx: the example is left out: it needs an empty database in " + dsnVariable)
+		fmt.Println("watermilltx: make test/watermill runs the example; to run it here, name an empty database in " + dsnVariable)
 		_ = flag.Set("test.skip", "^Example") // there are no other tests
 	}
 	os.Exit(m.Run())
