@@ -5,7 +5,6 @@ import (
 	"errors"
 	"io/fs"
 	"net/url"
-	"strings"
 	"testing"
 
 	"github.com/jackc/pgx/v5/pgconn"
@@ -16,6 +15,7 @@ import (
 
 	"github.com/txidem/txidem-go/integration/harness/await"
 	"github.com/txidem/txidem-go/integration/harness/pgserver"
+	"github.com/txidem/txidem-go/integration/harness/testdb"
 	"github.com/txidem/txidem-go/migrations"
 )
 
@@ -28,12 +28,7 @@ type patient struct {
 
 func newPatient(t *testing.T, settings map[string]string) patient {
 	t.Helper()
-	server, err := pgserver.StartLocal(t.Context(), pgserver.Options{Settings: settings})
-	if err != nil && strings.Contains(err.Error(), "no folder with initdb and postgres") {
-		t.Skipf("needs PostgreSQL server binaries (initdb, postgres): install them or set TXIDEM_PGBIN\n%v", err)
-	}
-	require.NoError(t, err)
-	t.Cleanup(func() { require.NoError(t, server.Stop(context.Background())) })
+	server := testdb.StartLocal(t, settings)
 	pool, err := pgxpool.New(t.Context(), server.DSN())
 	require.NoError(t, err)
 	t.Cleanup(pool.Close)

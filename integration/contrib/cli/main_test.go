@@ -19,8 +19,7 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	durable := map[string]string{"fsync": "on"} // otherwise txidem doctor reports the server
-	testdb.Main(m, testdb.Config{Settings: durable, Finish: removeBinary, Leaks: []goleak.Option{
+	testdb.Main(m, testdb.Config{Finish: removeBinary, Leaks: []goleak.Option{
 		// golang-migrate leaves the files that it has not come to behind when one fails.
 		goleak.IgnoreAnyFunction("github.com/golang-migrate/migrate/v4.(*Migration).Buffer"),
 	}})

@@ -16,11 +16,11 @@ const (
 // clock compares this machine's with the server's. What is sure is the difference less the time that the question took.
 func (e *examination) clock(ctx context.Context) error {
 	var server time.Time
-	asked := e.Now()
+	asked := time.Now()
 	if err := e.row(ctx, `SELECT clock_timestamp()`).Scan(&server); err != nil {
 		return err
 	}
-	answered := e.Now()
+	answered := time.Now()
 	ahead, behind := asked.Sub(server), server.Sub(answered)
 	skew, how := ahead, "ahead of"
 	if behind > ahead {

@@ -58,9 +58,6 @@ type Options struct {
 
 	// HandlerTime is how long the slowest handler takes. Default 0: timeouts are not compared with it.
 	HandlerTime time.Duration
-
-	// Now is the clock of this machine. Default time.Now.
-	Now func() time.Time
 }
 
 // errFinal ends an examination: after what was found, no further look is possible.
@@ -100,9 +97,6 @@ const maxConns = 1 + probeConns
 // sees it. It returns no findings for a server that is as it should be, and an error, beside the findings until then, when a
 // look has failed.
 func Examine(ctx context.Context, services *pgxpool.Config, o Options) ([]Finding, error) {
-	if o.Now == nil {
-		o.Now = time.Now
-	}
 	e := &examination{Options: o, mode: services.ConnConfig.DefaultQueryExecMode}
 	config := services.Copy()
 	config.ConnConfig.DefaultQueryExecMode = pgx.QueryExecModeExec // which every pooler can take
