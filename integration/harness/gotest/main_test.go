@@ -20,11 +20,12 @@ func TestRun(t *testing.T) {
 		run, ci, prints, saves string
 		fails                  bool
 	}{
-		"skip":            {run: "Missing", prints: missing + "0 passed, 0 failed, 1 skipped\n", saves: missing},
-		"skip in CI":      {run: "Missing", ci: "true", prints: "unexpected skips in CI", saves: missing, fails: true},
-		"expected in CI":  {run: "Slow", ci: "true", prints: "1 skipped", saves: "make test/all"},
-		"failure":         {run: "Fails", prints: "wrong total", fails: true},
-		"crash in a test": {run: "Crashes", prints: "panic: in a goroutine", fails: true},
+		"skip":             {run: "Missing", prints: missing + "0 passed, 0 failed, 1 skipped\n", saves: missing},
+		"skip in CI":       {run: "Missing", ci: "true", prints: "unexpected skips in CI", saves: missing, fails: true},
+		"expected in CI":   {run: "Slow", ci: "true", prints: "1 skipped", saves: "make test/all"},
+		"failure":          {run: "Fails", prints: "wrong total", fails: true},
+		"crash is counted": {run: "Crashes", prints: "0 passed, 1 failed", fails: true},
+		"crash in a test":  {run: "Crashes", prints: "panic: in a goroutine", fails: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -52,7 +52,7 @@ func (r *results) add(e event) {
 		if e.Test != "" {
 			r.endTest(e, output)
 		} else if e.Action != "skip" { // a skipped package has no test files
-			r.endPackage(e.Package, output)
+			r.endPackage(e, output)
 		}
 	}
 }
@@ -72,9 +72,12 @@ func (r *results) endTest(e event, output string) {
 }
 
 // endPackage also prints the output of tests that never ended, which holds the trace of a panic or timeout.
-func (r *results) endPackage(name, output string) {
+func (r *results) endPackage(e event, output string) {
+	if e.Action == "fail" {
+		r.failed = max(r.failed, 1) // a build error or a crash fails no single test
+	}
 	for id, unfinished := range r.output {
-		if id.Package == name {
+		if id.Package == e.Package {
 			fmt.Print(unfinished)
 			delete(r.output, id)
 		}
