@@ -26,3 +26,10 @@ func TestPinCheck(t *testing.T) {
 		})
 	}
 }
+
+func TestRaiseKeepsACurrentTag(t *testing.T) {
+	t.Parallel()
+	repo := newUser(t, "off").in(publish(t).dir)
+	repo.run(t, `git tag v1.999.0; .ci/pins raise v1.999.0; .ci/pins raise`)
+	require.Equal(t, "pins: up to date at v1.999.0", repo.run(t, `.ci/pins check`))
+}
