@@ -1,4 +1,4 @@
-# make demo and make test need Go, and Docker or PostgreSQL's server binaries. CONTRIBUTING.md lists what the other targets need.
+# make demo and make test need Go, and Docker or PostgreSQL's server binaries. .ci/packages installs what other tests need.
 
 SHIPPED := . $(patsubst %/go.mod,%,$(wildcard cmd/*/go.mod contrib/*/go.mod))
 MODULES := $(SHIPPED) integration integration/contrib examples/payments
@@ -29,7 +29,7 @@ demo: ## charge payments exactly once while workers are killed (ARGS='-messages 
 test: ## the unit tests and one pass of the integration suite
 	$(GOTEST) -short $(SUITE) ./...
 
-ci: ## what a change must pass; .ci/run first installs what it needs
+ci: ## what a change must pass; needs Docker and .ci/packages, which .ci/run sets up
 	@CI=true TXIDEM_SERVER=local .ci/steps 'test TXIDEM_SERVER=docker' lint test/install test/compat test/unit test/vet \
 		'test/contrib FLAGS=-short' 'test/faults FLAGS=-short' 'test/harness FLAGS=-short'
 
@@ -81,7 +81,7 @@ test/imports: ## a user of the library compiles pgx and nothing else
 	.ci/imports
 
 test/compat: SHORT = -short
-test/compat: ## the API, CLI, returned values and stored data of earlier releases still work
+test/compat: ## the compatibility gate: API, CLI, returned values and stored data
 	$(GOTEST) $(SHORT) ./integration/compat/...
 
 test/engine: ## what holds on an engine that speaks PostgreSQL's protocol, as a table (DSN=postgres://…)
