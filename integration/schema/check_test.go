@@ -184,6 +184,9 @@ func TestCheckOfTables(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
+			if strings.Contains(c.spoil, "icu") && !w.DB.Holds(t, `SELECT EXISTS (SELECT FROM pg_collation WHERE collname = 'en-x-icu')`) {
+				t.Skip("needs a PostgreSQL built with ICU, such as Debian's")
+			}
 			table := fmt.Sprintf("t%d", i)
 			_, err := w.Pool.Exec(t.Context(), strings.ReplaceAll(handMade+`; `+c.spoil, "{t}", table))
 			require.NoError(t, err)
@@ -559,7 +562,7 @@ func linguisticPool(w *fixture.World) *pgxpool.Pool {
 		}
 		errs = append(errs, err)
 	}
-	w.T.Skipf("the server has neither ICU as a locale provider nor the locale en_US.UTF-8: %v", errs)
+	w.T.Skipf("needs a PostgreSQL built with ICU (15 or later), or the locale en_US.UTF-8\n%v", errs)
 	return nil
 }
 
