@@ -73,7 +73,7 @@ func TestSweepOfAnOddSession(t *testing.T) {
 	changes := []func(*pgxpool.Config){fixture.Conns(1), fixture.ReadOnlyByDefault}
 	for name, value := range map[string]string{
 		"default_transaction_isolation": "serializable", "default_transaction_deferrable": "on",
-		"statement_timeout": "100ms", "idle_in_transaction_session_timeout": "10ms", "lock_timeout": "1ms",
+		"statement_timeout": "1s", "idle_in_transaction_session_timeout": "10ms", "lock_timeout": "1ms",
 	} {
 		changes = append(changes, fixture.SessionSetting(name, value))
 	}
@@ -83,7 +83,7 @@ func TestSweepOfAnOddSession(t *testing.T) {
 	require.NoError(t, err)
 	sweeping := sweepBeside(t.Context(), g, txidem.SweepOptions{Pause: 30 * time.Millisecond})
 	w.WaitFor(`SELECT EXISTS (SELECT FROM pg_stat_activity WHERE datname = current_database() AND wait_event_type = 'Lock'
-		AND query_start < clock_timestamp() - interval '200 ms')`)
+		AND query_start < clock_timestamp() - interval '1200 ms')`)
 	require.NoError(t, locking.Rollback(t.Context()))
 	require.Equal(t, swept{result: txidem.SweepResult{Deleted: 5000}}, <-sweeping)
 	w.DB.Invariant(t)

@@ -333,8 +333,8 @@ func TestCheckOfTheSession(t *testing.T) {
 		{"statement_timeout", "0", nil, nil},
 		{"statement_timeout", "5001", nil, nil},
 		{"statement_timeout", "5000", nil, []string{"statement_timeout is 5s and InFlightWait is 5s: " + cut}},
-		{"statement_timeout", "200ms", nil, []string{"statement_timeout is 200ms and InFlightWait is 5s: " + cut}},
-		{"statement_timeout", "200ms", fixture.InFlightWait(199 * time.Millisecond), nil},
+		{"statement_timeout", "4200ms", nil, []string{"statement_timeout is 4.2s and InFlightWait is 5s: " + cut}},
+		{"statement_timeout", "4200ms", fixture.InFlightWait(4199 * time.Millisecond), nil},
 		{"lock_timeout", "1ms", nil, nil},
 	} {
 		cfg := &txidem.Config{Consumer: fixture.Consumer}
