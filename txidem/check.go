@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -28,6 +29,8 @@ const oldestServer = 140000
 // program starts, after the migrations. It only reads, in one transaction of one connection, and waits for a server that is
 // away for as long as [Config.Retry] allows.
 //
+// Findings listed in [Config.AcceptFindings] are omitted. So is fsync on Neon, whose storage service makes commits durable.
+//
 // It does not see what happens outside that session: whether a failover goes to a standby that lags behind, and so loses
 // acknowledged messages, effect and record together; whether the disk keeps what it was told to flush; or what another role
 // may do. Nor does it look at the table of [Config.Former], or try a claim: further columns and constraints of a table made
@@ -49,7 +52,23 @@ func (g *Guard) Check(ctx context.Context) error {
 	if err != nil {
 		found = append(found, err)
 	}
-	return errors.Join(found...)
+	return errors.Join(slices.DeleteFunc(found, g.accepted)...)
+}
+
+// accepted reports whether err is a finding listed in Config.AcceptFindings.
+func (g *Guard) accepted(err error) bool {
+	var finding *CheckError
+	return errors.As(err, &finding) && slices.Contains(g.cfg.AcceptFindings, finding.Name)
+}
+
+// acceptanceProblem says why one of the findings cannot be accepted, or returns "".
+func acceptanceProblem(names []string) string {
+	for _, name := range names {
+		if name == "table" || name == "server_version" {
+			return fmt.Sprintf("lists %q: Check stops at that finding, so accepting it would hide others", name)
+		}
+	}
+	return ""
 }
 
 // check adds what it finds. An error is one of the look itself.
@@ -129,9 +148,31 @@ func checkVersion(ctx context.Context, ask asker, found *findings) (old bool, er
 	return old, err
 }
 
+// durabilityQuery recognizes Neon by a setting that its compute nodes have and every role can read.
+const durabilityQuery = `SELECT current_setting('fsync'), current_setting('full_page_writes'),
+  current_setting('synchronous_commit'), coalesce(current_setting('neon.timeline_id', true), '') <> ''`
+
+// checkDurability reports settings that let a crash lose a commit. On Neon the local disk is disposable: a commit is durable
+// once the safekeepers have it, which act as a synchronous standby.
+func checkDurability(ctx context.Context, ask asker, found *findings) error {
+	return ask.row(ctx, durabilityQuery, nil, func(row scanner) error {
+		var fsync, fullPages, syncCommit string
+		var neon bool
+		if err := row.Scan(&fsync, &fullPages, &syncCommit, &neon); err != nil {
+			return err
+		}
+		found.add(fsync != "on" && !neon, "fsync", "fsync is %s: a crash of the machine can lose acknowledged messages, and "+
+			"corrupt the whole cluster: turn it on", fsync)
+		found.add(fullPages != "on", "full_page_writes", "full_page_writes is %s: a crash of the machine can corrupt the "+
+			"table: turn it on", fullPages)
+		found.add(syncCommit == "off" || neon && syncCommit == "local", "synchronous_commit", "synchronous_commit is %s: a "+
+			"crash of the server can lose acknowledged messages: turn it on", syncCommit)
+		return nil
+	})
+}
+
 // serverQuery reads the timeouts in milliseconds. PostgreSQL has transaction_timeout from version 17 on.
-const serverQuery = `SELECT current_setting('fsync'), current_setting('full_page_writes'),
-  current_setting('synchronous_commit'), pg_catalog.pg_client_encoding()::text,
+const serverQuery = `SELECT pg_catalog.pg_client_encoding()::text,
   current_setting('default_transaction_read_only') = 'on', pg_catalog.pg_is_in_recovery(),
   current_setting('default_transaction_isolation') = 'serializable'
     AND current_setting('default_transaction_deferrable') = 'on',
@@ -143,21 +184,18 @@ func (g *Guard) checkServer(ctx context.Context, ask asker, found *findings) (su
 	if old, err := checkVersion(ctx, ask, found); err != nil || old {
 		return false, err
 	}
-	var fsync, fullPages, syncCommit, encoding string
+	if err := checkDurability(ctx, ask, found); err != nil {
+		return false, err
+	}
+	var encoding string
 	var readOnly, standby, deferrable bool
 	var statement, transaction int64
 	err = ask.row(ctx, serverQuery, nil, func(row scanner) error {
-		return row.Scan(&fsync, &fullPages, &syncCommit, &encoding, &readOnly, &standby, &deferrable, &statement, &transaction)
+		return row.Scan(&encoding, &readOnly, &standby, &deferrable, &statement, &transaction)
 	})
 	if err != nil {
 		return false, err
 	}
-	found.add(fsync != "on", "fsync", "fsync is %s: a crash of the machine can lose acknowledged messages, and corrupt the "+
-		"whole cluster: turn it on", fsync)
-	found.add(fullPages != "on", "full_page_writes", "full_page_writes is %s: a crash of the machine can corrupt the "+
-		"table: turn it on", fullPages)
-	found.add(syncCommit == "off", "synchronous_commit", "synchronous_commit is off: a crash of the server can lose "+
-		"acknowledged messages: turn it on")
 	found.add(encoding != "UTF8", "client_encoding", "client_encoding is %s: an id with other than ASCII characters is "+
 		"not the one that sessions in UTF8 store, so that its message can run twice: set client_encoding to UTF8; a message that "+
 		"is recorded under such an id by then runs again if it comes again", encoding)

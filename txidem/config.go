@@ -2,6 +2,7 @@ package txidem
 
 import (
 	"cmp"
+	"slices"
 	"strings"
 	"time"
 
@@ -96,6 +97,11 @@ type Config struct {
 
 	// Tracer is told of each step of a delivery, for traces; contrib/otel has one for OpenTelemetry. Default none.
 	Tracer Tracer
+
+	// AcceptFindings lists findings that [Guard.Check] does not report, by [CheckError.Name]. Use it for a setting that is
+	// safe on your platform, such as "full_page_writes" on storage that cannot tear a page. An unknown name matches nothing.
+	// "table" and "server_version" are rejected, because Check stops at them. Default none.
+	AcceptFindings []string
 }
 
 // resolve fills in the defaults.
@@ -116,6 +122,7 @@ func (c Config) resolve() Config {
 		c.IdleLimit = DefaultIdleLimit
 	}
 	c.Retry = c.Retry.resolve()
+	c.AcceptFindings = slices.Clone(c.AcceptFindings)
 	return c
 }
 
@@ -140,6 +147,7 @@ func (c Config) validate() error {
 		refusal("InFlightWait", textOf(sqlgen.CheckTimeout(c.InFlightWait))),
 		refusal("IdleLimit", textOf(sqlgen.CheckTimeout(c.IdleLimit))),
 		refusal("TxOptions", txOptionsProblem(c.TxOptions)),
+		refusal("AcceptFindings", acceptanceProblem(c.AcceptFindings)),
 		c.Retry.validate(), c.validateLayout(), c.validateRetention(),
 	)
 }
