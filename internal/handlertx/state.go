@@ -23,6 +23,8 @@ type Use struct {
 	Failed   error // the statement that has aborted the transaction
 	Lost     error // the first error of a statement after which the connection was closed
 	Doubtful bool  // something was sent that is not known to leave the transaction alone
+
+	setRole bool // a statement appeared to change the role
 }
 
 // state watches the use of a transaction while a handler has it. The transaction, the savepoints made from it, and the rows
@@ -31,6 +33,7 @@ type Use struct {
 // one goroutine's statement could be refused by the connection and lost, and the others' be committed.
 type state struct {
 	conn *pgx.Conn
+	user string // the session user when the handler started
 
 	mu      sync.Mutex
 	busy    bool // a statement was sent and its result is not read to the end
@@ -50,6 +53,7 @@ func (s *state) enterStatement(sql string, args []any) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.use.Doubtful = s.use.Doubtful || !sqltext.Contained(sql, args)
+	s.use.setRole = s.use.setRole || setsRole(sql)
 	return s.begin(s.refuse(sql))
 }
 
@@ -62,6 +66,7 @@ func (s *state) enterBatch(b *pgx.Batch) error {
 	for _, q := range b.QueuedQueries {
 		err = cmp.Or(err, s.refuse(q.SQL))
 		s.use.Doubtful = s.use.Doubtful || q.Fn != nil || !sqltext.Contained(q.SQL, q.Arguments)
+		s.use.setRole = s.use.setRole || setsRole(q.SQL)
 	}
 	return s.begin(err)
 }

@@ -26,7 +26,7 @@ type Room struct {
 
 // New makes the transaction that is open on a connection ready for a handler. It is called once.
 func (r *Room) New(conn *pgx.Conn, tx pgx.Tx) *Tx {
-	r.state.conn = conn
+	r.state.conn, r.state.user = conn, sessionUser(conn)
 	r.tx = Tx{tx: tx, state: &r.state}
 	return &r.tx
 }
