@@ -33,7 +33,7 @@ func (g *Guard) ProcessBatch(
 		return failedResults(ids, err)
 	}
 	if fn == nil {
-		return failedResults(ids, handlertx.Misuse("txidem: ProcessBatch needs a handler, got nil"))
+		return failedResults(ids, handlertx.Setup("txidem: ProcessBatch needs a handler, got nil"))
 	}
 	o := collectBatch(g.cfg.Observer, opts)
 	if err := o.misfit(true, len(ids)); err != nil {
@@ -51,14 +51,16 @@ func failedResults(ids []string, err error) []Result {
 }
 
 // WrapBatch makes a handler of batches from h, over [Guard.ProcessBatch]. fresh has the new messages in the order of the
-// batch. WrapBatch panics when g, id or h is nil, or an option does not fit. The result is safe for concurrent use if h is.
+// batch. WrapBatch panics in the same cases as [Wrap]. The result is safe for concurrent use if h is.
 func WrapBatch[M any](
 	g *Guard, id func(M) string, h func(ctx context.Context, tx pgx.Tx, fresh []M) error, opts ...BatchOption,
 ) func(context.Context, []M) []Result {
 	if g == nil || id == nil || h == nil {
 		panic("txidem: WrapBatch needs a guard, an id function and a handler")
 	}
-	facts := factsFor[M]("WrapBatch", collectBatch(nil, opts))
+	o := collectBatch(nil, opts)
+	g.mustTransact("WrapBatch", o)
+	facts := factsFor[M]("WrapBatch", o)
 	return func(ctx context.Context, msgs []M) []Result {
 		opts := facts.ofAll(msgs, opts)
 		ids := make([]string, len(msgs))

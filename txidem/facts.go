@@ -21,17 +21,17 @@ type facts struct {
 func (f *facts) misfit(batch bool, messages int) error {
 	switch {
 	case f.timeOf != nil:
-		return handlertx.Misuse("txidem: TimeOf is an option of the wrappers: use WithMessageTime or WithMessageTimes here")
+		return handlertx.Setup("txidem: TimeOf is an option of the wrappers: use WithMessageTime or WithMessageTimes here")
 	case f.printOf != nil:
-		return handlertx.Misuse("txidem: FingerprintOf is an option of the wrappers: use WithFingerprint or WithFingerprints here")
+		return handlertx.Setup("txidem: FingerprintOf is an option of the wrappers: use WithFingerprint or WithFingerprints here")
 	case batch && !f.made.IsZero():
-		return handlertx.Misuse("txidem: WithMessageTime is for one message: use WithMessageTimes for a batch")
+		return handlertx.Setup("txidem: WithMessageTime is for one message: use WithMessageTimes for a batch")
 	case batch && f.print != nil:
-		return handlertx.Misuse("txidem: WithFingerprint is for one message: use WithFingerprints for a batch")
+		return handlertx.Setup("txidem: WithFingerprint is for one message: use WithFingerprints for a batch")
 	case f.times != nil && len(f.times) != messages:
-		return handlertx.Misuse(fmt.Sprintf("txidem: WithMessageTimes has %d times for %d messages", len(f.times), messages))
+		return handlertx.Setup(fmt.Sprintf("txidem: WithMessageTimes has %d times for %d messages", len(f.times), messages))
 	case f.prints != nil && len(f.prints) != messages:
-		return handlertx.Misuse(fmt.Sprintf("txidem: WithFingerprints has %d for %d messages", len(f.prints), messages))
+		return handlertx.Setup(fmt.Sprintf("txidem: WithFingerprints has %d for %d messages", len(f.prints), messages))
 	default:
 		return nil
 	}

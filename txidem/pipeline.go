@@ -27,7 +27,7 @@ type PipelineHandler = func(ctx context.Context, b *pgx.Batch) error
 // Pipeline is safe for concurrent use.
 func (g *Guard) Pipeline(ctx context.Context, id string, fn PipelineHandler, opts ...Option) (Outcome, error) {
 	if fn == nil {
-		return 0, handlertx.Misuse("txidem: Pipeline needs a handler, got nil")
+		return 0, handlertx.Setup("txidem: Pipeline needs a handler, got nil")
 	}
 	d := &struct {
 		run      run
@@ -39,15 +39,16 @@ func (g *Guard) Pipeline(ctx context.Context, id string, fn PipelineHandler, opt
 }
 
 // WrapPipeline makes a broker handler from h, as [Wrap] does, for a handler that queues its statements. See [Guard.Pipeline]
-// for what h may queue. WrapPipeline panics when g, id or h is nil, or an option does not fit. The result is safe for
-// concurrent use if h is.
+// for what h may queue. WrapPipeline panics in the same cases as Wrap. The result is safe for concurrent use if h is.
 func WrapPipeline[M any](
 	g *Guard, id func(M) string, h func(context.Context, *pgx.Batch, M) error, opts ...Option,
 ) func(context.Context, M) error {
 	if g == nil || id == nil || h == nil {
 		panic("txidem: WrapPipeline needs a guard, an id function and a handler")
 	}
-	facts := factsFor[M]("WrapPipeline", collect(nil, opts))
+	o := collect(nil, opts)
+	g.mustTransact("WrapPipeline", o)
+	facts := factsFor[M]("WrapPipeline", o)
 	return func(ctx context.Context, msg M) error {
 		queue := func(ctx context.Context, b *pgx.Batch) error { return h(ctx, b, msg) }
 		_, err := g.Pipeline(ctx, id(msg), queue, facts.of(msg, opts)...)

@@ -25,7 +25,7 @@ type Handler = func(ctx context.Context, tx pgx.Tx) error
 // Process is safe for concurrent use.
 func (g *Guard) Process(ctx context.Context, id string, fn Handler, opts ...Option) (Outcome, error) {
 	if fn == nil {
-		return 0, handlertx.Misuse("txidem: Process needs a handler, got nil")
+		return 0, handlertx.Setup("txidem: Process needs a handler, got nil")
 	}
 	d := &struct {
 		run    run
@@ -37,15 +37,20 @@ func (g *Guard) Process(ctx context.Context, id string, fn Handler, opts ...Opti
 }
 
 // Wrap makes a broker handler from h, over [Guard.Process]: nil means ack, because the message is processed or a duplicate,
-// and for an error [Settle] says what to tell the broker. id returns the message's id verbatim. Wrap panics when g, id or h
-// is nil, or an option does not fit. The result is safe for concurrent use if h is.
+// and for an error [Settle] says what to tell the broker. id returns the message's id verbatim. The result is safe for
+// concurrent use if h is.
+//
+// Wrap panics on a setup that cannot process messages: g, id or h is nil, g was made by [NewSQL], an option does not fit the
+// message type or the layout, or the layout is partitioned and neither [Config.MessageTime] nor [TimeOf] is set.
 func Wrap[M any](
 	g *Guard, id func(M) string, h func(context.Context, pgx.Tx, M) error, opts ...Option,
 ) func(context.Context, M) error {
 	if g == nil || id == nil || h == nil {
 		panic("txidem: Wrap needs a guard, an id function and a handler")
 	}
-	facts := factsFor[M]("Wrap", collect(nil, opts))
+	o := collect(nil, opts)
+	g.mustTransact("Wrap", o)
+	facts := factsFor[M]("Wrap", o)
 	return func(ctx context.Context, msg M) error {
 		run := func(ctx context.Context, tx pgx.Tx) error { return h(ctx, tx, msg) }
 		_, err := g.Process(ctx, id(msg), run, facts.of(msg, opts)...)
@@ -74,6 +79,11 @@ func (r *run) observed(ctx context.Context, s *single, opts []Option) (Outcome, 
 		}
 		if err := s.g.describe(&s.message, &o.facts, 0); err != nil {
 			return 0, err
+		}
+		if s.hasID && s.answer != nil {
+			if err := s.g.extended("results"); err != nil {
+				return 0, err
+			}
 		}
 		res := r.deliver(ctx)
 		r.event.TooOld = s.late

@@ -61,7 +61,7 @@ func ProcessResult[R any](
 ) (R, Outcome, error) {
 	var result, none R
 	if fn == nil {
-		return none, 0, handlertx.Misuse("txidem: ProcessResult needs a handler, got nil")
+		return none, 0, handlertx.Setup("txidem: ProcessResult needs a handler, got nil")
 	}
 	form := resultForm[R]{id: id, codec: collect(nil, opts).codec}
 	outcome, err := g.processResult(ctx, id, func(ctx context.Context, tx pgx.Tx) (data []byte, err error) {
@@ -105,9 +105,6 @@ func (g *Guard) processResult(
 }
 
 func (g *Guard) storeResult(ctx context.Context, tx pgx.Tx, m *message, data []byte) error {
-	if err := g.extended("results"); err != nil {
-		return err
-	}
 	tag, err := tx.Exec(ctx, g.results.Store, append(g.key(m), data)...)
 	switch {
 	case pgerr.State(err) == pgerr.AbortedTransaction, err != nil && lost(tx):

@@ -32,11 +32,13 @@ func isPermanent(err error) bool {
 
 // Retryable reports whether delivering the message again can help. It is false for nil and for errors that come back with
 // every delivery: an id that cannot be stored ([ErrInvalidID]), a time outside the retention ([ErrTooOld], [ErrFromFuture]),
-// a mistake of the program ([ErrMisuse]), and what the handler has marked as [Permanent]. It is true for everything else,
-// the handler's other errors included, about which nothing is known. An error that is not retryable still means that the
-// message was not processed as a whole: park it, do not ack it away.
+// a handler that misuses its transaction or pipeline ([ErrMisuse]), and what the handler has marked as [Permanent]. An error
+// that is not retryable still means that the message was not processed: dead-letter it, do not just ack it.
+//
+// It is true for everything else, including the handler's other errors and setup problems: a missing table or privilege, or an
+// ErrMisuse for a Guard, option or argument that does not fit the call. The message is valid, and waits for the correction.
 func Retryable(err error) bool {
-	return err != nil && !errors.Is(err, ErrInvalidID) && !errors.Is(err, handlertx.ErrMisuse) && !isPermanent(err)
+	return err != nil && !errors.Is(err, ErrInvalidID) && !handlertx.PermanentMisuse(err) && !isPermanent(err)
 }
 
 // minRetryAfter is the least time to the next delivery: enough for a restart or a failover to make progress, and to keep a

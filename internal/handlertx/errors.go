@@ -11,13 +11,25 @@ var ErrMisuse = errors.New("txidem: misuse")
 // misuse is an error that is ErrMisuse, without its text.
 type misuse struct{ text string }
 
-// Misuse makes an error that is [ErrMisuse].
+// Misuse makes a permanent [ErrMisuse], for something that a handler did with one message.
 func Misuse(text string) error { return &misuse{text: text} }
 
 func (m *misuse) Error() string { return m.text }
 
 // Is makes errors.Is(err, ErrMisuse) true.
 func (m *misuse) Is(target error) bool { return target == ErrMisuse }
+
+// setupError is a misuse that says nothing about the message.
+type setupError struct{ misuse }
+
+// Setup makes a retryable [ErrMisuse], for a Guard, option or argument that cannot work. The message is valid, and can be
+// processed once the program is corrected.
+func Setup(text string) error { return &setupError{misuse{text: text}} }
+
+// PermanentMisuse reports whether err is [ErrMisuse] for another reason than [Setup].
+func PermanentMisuse(err error) bool {
+	return errors.Is(err, ErrMisuse) && (errors.As(err, new(*misuse)) || !errors.As(err, new(*setupError)))
+}
 
 // The mistakes that are found in the use of a transaction.
 var (
