@@ -65,12 +65,11 @@ var (
 	ErrFromFuture = Permanent(errors.New("txidem: the time of the message is in the future: correct the producer's clock"))
 )
 
-// The mistakes of the program. A delivery that ends in one stores nothing, unless it says so, and is not [Retryable]: the
-// next one would end in the same way.
+// Programming errors. A delivery that ends in one stores nothing, unless the error says otherwise.
 var (
-	// ErrMisuse is what the lasting mistakes of the program are: those below, a nil handler, an option or a method that does
-	// not fit the Guard or the call, COPY FROM STDIN or a callback for an empty text in a pipeline, and a statement that was
-	// queued when the pipeline had been sent.
+	// ErrMisuse matches every programming error. It is [Retryable] for a setup problem: a nil handler, or a Guard, option or
+	// argument that does not fit the call. It is permanent for a handler that misuses its transaction or pipeline: the errors
+	// below, COPY FROM STDIN or a callback for an empty statement in a pipeline, and queuing after the pipeline was sent.
 	ErrMisuse = handlertx.ErrMisuse
 
 	// ErrTxControl is returned when the handler ended the transaction, or tried to: Commit and Rollback belong to txidem. A

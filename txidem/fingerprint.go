@@ -48,7 +48,7 @@ func (g *Guard) fingerprint(id string, sum []byte) ([]byte, error) {
 	case id == "" || len(sum) == 0:
 		return nil, nil
 	case len(sum) > MaxFingerprint:
-		return nil, g.keyed(handlertx.Misuse(fmt.Sprintf("txidem: the fingerprint has %d bytes, and at most %d are allowed: "+
+		return nil, g.keyed(handlertx.Setup(fmt.Sprintf("txidem: the fingerprint has %d bytes, and at most %d are allowed: "+
 			"give a hash of the content, not the content", len(sum), MaxFingerprint)), id)
 	default:
 		return sum, g.extended("fingerprints")

@@ -29,7 +29,8 @@ type Guard struct {
 	special  map[kind]*sqlgen.Statements // sql for other kinds of messages
 	leases   sqlgen.Leases
 	results  sqlgen.Results
-	implicit bool // a transaction needs no options
+	roles    handlertx.RoleSwitch // for storing results
+	implicit bool                 // a transaction needs no options
 
 	beginning pgx.Batch // BEGIN
 	claimed   claimed
@@ -82,7 +83,7 @@ func newGuard(cfg *Config) (*Guard, error) {
 // ready says why the Guard cannot be used.
 func (g *Guard) ready() error {
 	if g == nil || g.db == nil && g.sqlDB == nil {
-		return handlertx.Misuse("txidem: the Guard is nil or its zero value: make it with New")
+		return handlertx.Setup("txidem: the Guard is nil or its zero value: make it with New")
 	}
 	return nil
 }
@@ -93,7 +94,7 @@ func (g *Guard) pooled() error {
 		return err
 	}
 	if g.db == nil {
-		return handlertx.Misuse("txidem: the Guard is one of NewSQL, which begins no transaction for a handler: " +
+		return handlertx.Setup("txidem: the Guard is one of NewSQL, which begins no transaction for a handler: " +
 			"use RunSQL, or ClaimSQL in a transaction of your own, or make the Guard with New")
 	}
 	return nil

@@ -65,9 +65,9 @@ func (g *Guard) partitioned() bool { return g.cfg.Layout == LayoutPartitioned }
 func (g *Guard) extended(what string) error {
 	switch {
 	case g.cfg.Layout == LayoutBabelQueue:
-		return handlertx.Misuse("txidem: " + what + " have no room in LayoutBabelQueue: use a table of txidem's own")
+		return handlertx.Setup("txidem: " + what + " have no room in LayoutBabelQueue: use a table of txidem's own")
 	case g.cfg.Former != "":
-		return handlertx.Misuse("txidem: " + what + " do not go with Config.Former: use them when the move is over")
+		return handlertx.Setup("txidem: " + what + " do not go with Config.Former: use them when the move is over")
 	default:
 		return nil
 	}

@@ -74,10 +74,10 @@ func (g *Guard) Move(ctx context.Context, o MoveOptions) (MoveResult, error) {
 		return m.result, err
 	}
 	if o.From < 0 {
-		return m.result, handlertx.Misuse("txidem: MoveOptions: From is negative")
+		return m.result, handlertx.Setup("txidem: MoveOptions: From is negative")
 	}
 	if g.cfg.Former == "" || g.partitioned() && g.cfg.MessageTime == nil {
-		return m.result, handlertx.Misuse("txidem: Move needs a Config with Former, and for LayoutPartitioned with " +
+		return m.result, handlertx.Setup("txidem: Move needs a Config with Former, and for LayoutPartitioned with " +
 			"MessageTime, since it has the ids only: where they say no time, wait until Retention has passed instead")
 	}
 	if o.Pause == 0 {

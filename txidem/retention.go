@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"math"
 	"time"
+
+	"github.com/txidem/txidem-go/internal/sqlgen"
 )
 
 // RetentionFloor is what [Config.Retention] has to outlast. A record is needed for as long as a copy of its message can
@@ -44,4 +46,15 @@ func (c Config) validateRetention() error {
 // claim, and the search for what became of its COMMIT.
 func (c Config) deliveryTime() time.Duration {
 	return c.Retry.MaxTime + c.InFlightWait + claimGrace + c.InFlightWait + resolveLimit
+}
+
+// SweepAge returns how long after processing [Guard.Sweep] removes a record, in whole seconds: Retention (at least a minute),
+// five minutes for producers whose clock is ahead, and the time that a claim can wait. With [LayoutBabelQueue] it counts from
+// the record's expires_at and does not include Retention.
+func (c Config) SweepAge() time.Duration {
+	seconds := sqlgen.Seconds(sqlgen.FutureTolerance) + sqlgen.Seconds(c.resolve().InFlightWait+claimGrace)
+	if c.Layout != LayoutBabelQueue {
+		seconds += sqlgen.Seconds(max(c.Retention, sqlgen.MinHorizonAge))
+	}
+	return min(time.Duration(seconds), math.MaxInt64/time.Second) * time.Second
 }

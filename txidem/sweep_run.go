@@ -46,11 +46,7 @@ type sweep struct {
 // newSweep makes a sweep of expired records. It leaves those that a claim may need which is waiting: that has compared the
 // message's time with the clock when it began.
 func (g *Guard) newSweep(o SweepOptions) *sweep {
-	age := sqlgen.Seconds(sqlgen.FutureTolerance) + sqlgen.Seconds(g.claimTime())
-	if g.cfg.Layout != LayoutBabelQueue { // whose records say themselves when they expire
-		age += sqlgen.Seconds(g.cfg.Retention)
-	}
-	return g.removing("sweep", o, sqlgen.Expired, age)
+	return g.removing("sweep", o, sqlgen.Expired, sqlgen.Seconds(g.cfg.SweepAge()))
 }
 
 // removing makes a sweep of the records that meet a condition.

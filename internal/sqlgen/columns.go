@@ -26,6 +26,7 @@ var ownTable = []string{
 	"{columns}", "processed_at",
 	"{at}", "processed_at",
 	"{record time}", recordTime,
+	"{end}", recordTime,
 }
 
 // babelQueueTable is the one that BabelQueue's consumers fill. It has no consumer, so that this parameter is only given its
@@ -38,6 +39,7 @@ var babelQueueTable = []string{
 	"{columns}", "created_at, expires_at",
 	"{at}", "created_at",
 	"{record time}", "created_at",
+	"{end}", "expires_at",
 }
 
 // processing are the values of the columns that say when a message was processed.

@@ -149,8 +149,14 @@ copied AS (
 )
 SELECT count(*) FROM copied`
 
-// literal writes a text as a constant.
-func literal(text string) string { return "'" + strings.ReplaceAll(text, "'", "''") + "'" }
+// literal writes a text as a constant that does not depend on standard_conforming_strings.
+func literal(text string) string {
+	quoted := "'" + strings.ReplaceAll(text, "'", "''") + "'"
+	if strings.Contains(text, `\`) {
+		return "E" + strings.ReplaceAll(quoted, `\`, `\\`)
+	}
+	return quoted
+}
 
 const formerBlocks = `SELECT pg_relation_size({former name}::regclass) / current_setting('block_size')::int8`
 

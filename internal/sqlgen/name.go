@@ -36,6 +36,11 @@ func VersionTable(table string) string {
 	return table + versionSuffix
 }
 
+// HorizonTable returns the name of the horizon table that belongs to table.
+func HorizonTable(table string) string {
+	return table + "_horizon"
+}
+
 // CheckSchema says why schema cannot be used, or returns nil.
 func CheckSchema(schema string) error {
 	return checkName(schema, maxIdentifier)

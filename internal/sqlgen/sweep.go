@@ -36,13 +36,18 @@ const (
 	Between = `{at} >= $4::timestamptz AND {at} < $5::timestamptz`
 )
 
+// Expired renders the condition of that name for the alias record, with an SQL expression for the number of seconds.
+func (t Table) Expired(seconds string) string {
+	return strings.ReplaceAll(t.columns(Expired), "$4", "("+seconds+")")
+}
+
 // NewSweep renders the statements for a table, and records that meet a condition.
 func NewSweep(t Table, condition string) Sweep {
-	end, whose := "{record time}", " AND consumer = $3::text"
+	whose := " AND consumer = $3::text"
 	if t.BabelQueue {
-		end, whose = "expires_at", " AND $3::text IS NOT NULL"
+		whose = " AND $3::text IS NOT NULL"
 	}
-	r := strings.NewReplacer("{in range}", inRange, "{condition}", condition, "{end}", end, "{whose}", whose)
+	r := strings.NewReplacer("{in range}", inRange, "{condition}", condition, "{whose}", whose)
 	render := func(text string) string { return t.render(r.Replace(r.Replace(r.Replace(text))), 4, false) }
 	return Sweep{
 		Size:       size,

@@ -32,8 +32,8 @@ const AssertMark = `SELECT (CASE WHEN coalesce(current_setting('txidem.claim', t
 // GuardText is found in the error of AssertMark when the transaction is not the one that was begun.
 const GuardText = "txidem: not the transaction of the claim"
 
-// setMark marks the transaction as the one of a claim.
-const setMark = `set_config('txidem.claim', '1', true)`
+// setMark marks the transaction as the one of a claim. The value is the claim's role, which package handlertx switches back to.
+const setMark = `set_config('txidem.claim', current_setting('role'), true)`
 
 // setIdle bounds how long the transaction may be idle: by {idle}, or by what the session has when that is stricter. 0 means
 // no limit to the server.

@@ -1,7 +1,7 @@
 -- Claim.One
 WITH bounded AS MATERIALIZED (
   SELECT current_setting('lock_timeout') AS lock_timeout, set_config('lock_timeout', $3::text, true),
-    set_config('txidem.claim', '1', true),
+    set_config('txidem.claim', current_setting('role'), true),
     set_config('idle_in_transaction_session_timeout',
     CASE WHEN current_setting('idle_in_transaction_session_timeout') <> '0'
       AND current_setting('idle_in_transaction_session_timeout')::interval < $4::text::interval
@@ -23,7 +23,7 @@ WHERE EXISTS (SELECT FROM there);
 -- Claim.Pipeline
 WITH bounded AS MATERIALIZED (
   SELECT current_setting('lock_timeout') AS lock_timeout, set_config('lock_timeout', $3::text, true),
-    set_config('txidem.claim', '1', true),
+    set_config('txidem.claim', current_setting('role'), true),
     set_config('idle_in_transaction_session_timeout',
     CASE WHEN current_setting('idle_in_transaction_session_timeout') <> '0'
       AND current_setting('idle_in_transaction_session_timeout')::interval < $4::text::interval
@@ -47,7 +47,7 @@ WHERE EXISTS (SELECT FROM there);
 -- Claim.Many
 WITH bounded AS MATERIALIZED (
   SELECT current_setting('lock_timeout') AS lock_timeout, set_config('lock_timeout', $3::text, true),
-    set_config('txidem.claim', '1', true),
+    set_config('txidem.claim', current_setting('role'), true),
     set_config('idle_in_transaction_session_timeout',
     CASE WHEN current_setting('idle_in_transaction_session_timeout') <> '0'
       AND current_setting('idle_in_transaction_session_timeout')::interval < $4::text::interval
@@ -83,7 +83,7 @@ WHERE EXISTS (SELECT FROM there);
 -- ClaimTimed.One
 WITH bounded AS MATERIALIZED (
   SELECT current_setting('lock_timeout') AS lock_timeout, set_config('lock_timeout', $3::text, true),
-    set_config('txidem.claim', '1', true),
+    set_config('txidem.claim', current_setting('role'), true),
     set_config('idle_in_transaction_session_timeout',
     CASE WHEN current_setting('idle_in_transaction_session_timeout') <> '0'
       AND current_setting('idle_in_transaction_session_timeout')::interval < $4::text::interval
@@ -106,7 +106,7 @@ WHERE EXISTS (SELECT FROM there);
 -- ClaimTimed.Pipeline
 WITH bounded AS MATERIALIZED (
   SELECT current_setting('lock_timeout') AS lock_timeout, set_config('lock_timeout', $3::text, true),
-    set_config('txidem.claim', '1', true),
+    set_config('txidem.claim', current_setting('role'), true),
     set_config('idle_in_transaction_session_timeout',
     CASE WHEN current_setting('idle_in_transaction_session_timeout') <> '0'
       AND current_setting('idle_in_transaction_session_timeout')::interval < $4::text::interval
@@ -131,7 +131,7 @@ WHERE EXISTS (SELECT FROM there);
 -- ClaimTimed.Many
 WITH bounded AS MATERIALIZED (
   SELECT current_setting('lock_timeout') AS lock_timeout, set_config('lock_timeout', $3::text, true),
-    set_config('txidem.claim', '1', true),
+    set_config('txidem.claim', current_setting('role'), true),
     set_config('idle_in_transaction_session_timeout',
     CASE WHEN current_setting('idle_in_transaction_session_timeout') <> '0'
       AND current_setting('idle_in_transaction_session_timeout')::interval < $4::text::interval
@@ -236,7 +236,7 @@ SELECT given.id, CASE WHEN message_id IS NULL THEN 0
 FROM unnest($1::text[], $3::timestamptz[]) AS given (id, made) JOIN "public"."txidem_messages" AS record ON message_id = given.id AND consumer = $2::text;
 
 -- Mark
-SELECT set_config('txidem.claim', '1', true),
+SELECT set_config('txidem.claim', current_setting('role'), true),
   set_config('idle_in_transaction_session_timeout',
     CASE WHEN current_setting('idle_in_transaction_session_timeout') <> '0'
       AND current_setting('idle_in_transaction_session_timeout')::interval < $1::text::interval

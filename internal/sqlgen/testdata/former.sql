@@ -1,7 +1,7 @@
 -- Claim.One
 WITH bounded AS MATERIALIZED (
   SELECT current_setting('lock_timeout') AS lock_timeout, set_config('lock_timeout', $3::text, true),
-    set_config('txidem.claim', '1', true),
+    set_config('txidem.claim', current_setting('role'), true),
     set_config('idle_in_transaction_session_timeout',
     CASE WHEN current_setting('idle_in_transaction_session_timeout') <> '0'
       AND current_setting('idle_in_transaction_session_timeout')::interval < $4::text::interval
@@ -24,7 +24,7 @@ SELECT set_config('lock_timeout', bounded.lock_timeout, true) FROM claim, bounde
 -- Claim.Pipeline
 WITH bounded AS MATERIALIZED (
   SELECT current_setting('lock_timeout') AS lock_timeout, set_config('lock_timeout', $3::text, true),
-    set_config('txidem.claim', '1', true),
+    set_config('txidem.claim', current_setting('role'), true),
     set_config('idle_in_transaction_session_timeout',
     CASE WHEN current_setting('idle_in_transaction_session_timeout') <> '0'
       AND current_setting('idle_in_transaction_session_timeout')::interval < $4::text::interval
@@ -49,7 +49,7 @@ FROM (SELECT count(*) AS n FROM claim) AS claimed, bounded;
 -- Claim.Many
 WITH bounded AS MATERIALIZED (
   SELECT current_setting('lock_timeout') AS lock_timeout, set_config('lock_timeout', $3::text, true),
-    set_config('txidem.claim', '1', true),
+    set_config('txidem.claim', current_setting('role'), true),
     set_config('idle_in_transaction_session_timeout',
     CASE WHEN current_setting('idle_in_transaction_session_timeout') <> '0'
       AND current_setting('idle_in_transaction_session_timeout')::interval < $4::text::interval
@@ -92,7 +92,7 @@ FROM (SELECT count(*) AS n FROM claim) AS claimed, bounded;
 -- ClaimTimed.One
 WITH bounded AS MATERIALIZED (
   SELECT current_setting('lock_timeout') AS lock_timeout, set_config('lock_timeout', $3::text, true),
-    set_config('txidem.claim', '1', true),
+    set_config('txidem.claim', current_setting('role'), true),
     set_config('idle_in_transaction_session_timeout',
     CASE WHEN current_setting('idle_in_transaction_session_timeout') <> '0'
       AND current_setting('idle_in_transaction_session_timeout')::interval < $4::text::interval
@@ -117,7 +117,7 @@ SELECT set_config('lock_timeout', bounded.lock_timeout, true) FROM claim, bounde
 -- ClaimTimed.Pipeline
 WITH bounded AS MATERIALIZED (
   SELECT current_setting('lock_timeout') AS lock_timeout, set_config('lock_timeout', $3::text, true),
-    set_config('txidem.claim', '1', true),
+    set_config('txidem.claim', current_setting('role'), true),
     set_config('idle_in_transaction_session_timeout',
     CASE WHEN current_setting('idle_in_transaction_session_timeout') <> '0'
       AND current_setting('idle_in_transaction_session_timeout')::interval < $4::text::interval
@@ -144,7 +144,7 @@ FROM (SELECT count(*) AS n FROM claim) AS claimed, bounded;
 -- ClaimTimed.Many
 WITH bounded AS MATERIALIZED (
   SELECT current_setting('lock_timeout') AS lock_timeout, set_config('lock_timeout', $3::text, true),
-    set_config('txidem.claim', '1', true),
+    set_config('txidem.claim', current_setting('role'), true),
     set_config('idle_in_transaction_session_timeout',
     CASE WHEN current_setting('idle_in_transaction_session_timeout') <> '0'
       AND current_setting('idle_in_transaction_session_timeout')::interval < $4::text::interval
@@ -338,7 +338,7 @@ FROM unnest($1::text[], $3::timestamptz[]) AS given (id, made) JOIN "public"."tx
 ) AS found (place, id, state, expired, clock, other) ORDER BY id, state = 0, place = 2 AND state = 3, expired IS NOT NULL, expired DESC, place;
 
 -- Mark
-SELECT set_config('txidem.claim', '1', true),
+SELECT set_config('txidem.claim', current_setting('role'), true),
   set_config('idle_in_transaction_session_timeout',
     CASE WHEN current_setting('idle_in_transaction_session_timeout') <> '0'
       AND current_setting('idle_in_transaction_session_timeout')::interval < $1::text::interval

@@ -1,7 +1,7 @@
 -- Claim.One
 WITH bounded AS MATERIALIZED (
   SELECT current_setting('lock_timeout') AS lock_timeout, set_config('lock_timeout', $3::text, true),
-    set_config('txidem.claim', '1', true),
+    set_config('txidem.claim', current_setting('role'), true),
     set_config('idle_in_transaction_session_timeout',
     CASE WHEN current_setting('idle_in_transaction_session_timeout') <> '0'
       AND current_setting('idle_in_transaction_session_timeout')::interval < $4::text::interval
@@ -18,7 +18,7 @@ SELECT set_config('lock_timeout', bounded.lock_timeout, true) FROM claim, bounde
 -- Claim.Pipeline
 WITH bounded AS MATERIALIZED (
   SELECT current_setting('lock_timeout') AS lock_timeout, set_config('lock_timeout', $3::text, true),
-    set_config('txidem.claim', '1', true),
+    set_config('txidem.claim', current_setting('role'), true),
     set_config('idle_in_transaction_session_timeout',
     CASE WHEN current_setting('idle_in_transaction_session_timeout') <> '0'
       AND current_setting('idle_in_transaction_session_timeout')::interval < $4::text::interval
@@ -37,7 +37,7 @@ FROM (SELECT count(*) AS n FROM claim) AS claimed, bounded;
 -- Claim.Many
 WITH bounded AS MATERIALIZED (
   SELECT current_setting('lock_timeout') AS lock_timeout, set_config('lock_timeout', $3::text, true),
-    set_config('txidem.claim', '1', true),
+    set_config('txidem.claim', current_setting('role'), true),
     set_config('idle_in_transaction_session_timeout',
     CASE WHEN current_setting('idle_in_transaction_session_timeout') <> '0'
       AND current_setting('idle_in_transaction_session_timeout')::interval < $4::text::interval
@@ -68,7 +68,7 @@ FROM (SELECT count(*) AS n FROM claim) AS claimed, bounded;
 -- ClaimTimed.One
 WITH bounded AS MATERIALIZED (
   SELECT current_setting('lock_timeout') AS lock_timeout, set_config('lock_timeout', $3::text, true),
-    set_config('txidem.claim', '1', true),
+    set_config('txidem.claim', current_setting('role'), true),
     set_config('idle_in_transaction_session_timeout',
     CASE WHEN current_setting('idle_in_transaction_session_timeout') <> '0'
       AND current_setting('idle_in_transaction_session_timeout')::interval < $4::text::interval
@@ -86,7 +86,7 @@ SELECT set_config('lock_timeout', bounded.lock_timeout, true) FROM claim, bounde
 -- ClaimTimed.Pipeline
 WITH bounded AS MATERIALIZED (
   SELECT current_setting('lock_timeout') AS lock_timeout, set_config('lock_timeout', $3::text, true),
-    set_config('txidem.claim', '1', true),
+    set_config('txidem.claim', current_setting('role'), true),
     set_config('idle_in_transaction_session_timeout',
     CASE WHEN current_setting('idle_in_transaction_session_timeout') <> '0'
       AND current_setting('idle_in_transaction_session_timeout')::interval < $4::text::interval
@@ -106,7 +106,7 @@ FROM (SELECT count(*) AS n FROM claim) AS claimed, bounded;
 -- ClaimTimed.Many
 WITH bounded AS MATERIALIZED (
   SELECT current_setting('lock_timeout') AS lock_timeout, set_config('lock_timeout', $3::text, true),
-    set_config('txidem.claim', '1', true),
+    set_config('txidem.claim', current_setting('role'), true),
     set_config('idle_in_transaction_session_timeout',
     CASE WHEN current_setting('idle_in_transaction_session_timeout') <> '0'
       AND current_setting('idle_in_transaction_session_timeout')::interval < $4::text::interval
@@ -211,7 +211,7 @@ SELECT given.id, CASE WHEN message_id IS NULL THEN 0
 FROM unnest($1::text[], $3::timestamptz[]) AS given (id, made) JOIN "public"."txidem_messages" AS record ON message_id = given.id AND consumer = $2::text AND record.message_time = given.made AND record.message_time = ANY ($3::timestamptz[]);
 
 -- Mark
-SELECT set_config('txidem.claim', '1', true),
+SELECT set_config('txidem.claim', current_setting('role'), true),
   set_config('idle_in_transaction_session_timeout',
     CASE WHEN current_setting('idle_in_transaction_session_timeout') <> '0'
       AND current_setting('idle_in_transaction_session_timeout')::interval < $1::text::interval
