@@ -19,7 +19,7 @@ func TestReadme(t *testing.T) {
 	}
 	handlers := regexp.MustCompile(" // want `.*`").ReplaceAllString(string(checked), "")
 	blocks := regexp.MustCompile("(?ms)^```go\n(.*?)^```$").FindAllStringSubmatch(string(readme), -1)
-	if len(blocks) != 7 {
+	if len(blocks) != 8 {
 		t.Errorf("%d checks have handlers", len(blocks))
 	}
 	for _, block := range blocks {

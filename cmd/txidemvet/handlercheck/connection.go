@@ -9,14 +9,14 @@ import (
 )
 
 // checkConnections reports pools and connections from outside that a handler works with, and whether there are any.
-func (h *handler) checkConnections(r *reporter) (found bool) {
+func (h *handler) checkConnections(r *reporter, repos *repositories) (found bool) {
 	for call := range h.calls {
-		if name, by := h.connection(call), h.helper(call); name != "" {
+		if name := h.connection(call); name != "" {
 			found = true
 			r.report(call.Pos(), "the handler uses %s beside its transaction: "+beside, name)
-		} else if name := by.anyConnection(map[*ssa.Function]bool{}); name != "" {
+		} else if name := repos.usedBy(h, call, map[*ssa.Function]bool{}); name != "" {
 			found = true
-			r.report(call.Pos(), "the handler calls %s, which uses %s beside its transaction: "+beside, by.fn.Name(), name)
+			r.report(call.Pos(), "the handler calls %s, which uses %s beside its transaction: "+beside, callee(call).Name(), name)
 		}
 	}
 	return found
@@ -30,22 +30,28 @@ func (h *handler) connection(call ssa.CallInstruction) string {
 	if recv != nil {
 		fn, t, outside := callee(call).Name(), recv.Type(), h.outside(recv)
 		switch {
-		case outside && isConnection(t) && sendsStatements(fn),
+		case h.isOutsideConnection(recv) && sendsStatements(fn),
 			outside && takesContext(call) && joins(t, "WithTx"),   // as the Queries of sqlc have it
 			(outside || h.fromContext(recv)) && joins(t, fn+"Tx"): // as River's Insert has InsertTx
 			return nameOf(recv)
 		}
 	}
-	if h.isGiven(call) || h.isGivenLater(call) { // who gets both knows what for
+	if h.mayJoin(call) || h.isGivenLater(call) { // who gets both knows what for
 		return ""
 	}
 	for i, arg := range args {
-		if params := call.Common().Signature().Params(); i < params.Len() && isConnection(concrete(arg).Type()) &&
-			hasMethod(params.At(i).Type(), "Exec", "ExecContext", "Begin", "BeginTx", "Acquire") && h.outside(arg) {
+		if params := call.Common().Signature().Params(); i < params.Len() && h.isOutsideConnection(concrete(arg)) &&
+			hasMethod(params.At(i).Type(), "Exec", "ExecContext", "Begin", "BeginTx", "Acquire") {
 			return nameOf(arg)
 		}
 	}
 	return ""
+}
+
+// isOutsideConnection reports whether statements sent to v bypass the transaction. An executor that is older than the
+// transaction can only use it if the handler stores it there or in a context.
+func (h *handler) isOutsideConnection(v ssa.Value) bool {
+	return h.outside(v) && (isConnection(v.Type()) || isExecutor(v.Type()) && !h.inContext && !h.carries(v))
 }
 
 // isGivenLater reports whether a call only makes something whose methods are all given the transaction, as in
@@ -77,39 +83,11 @@ func joins(t types.Type, method string) bool {
 	return m != nil && txParam(m.Type()) >= 0
 }
 
-// helper returns the function of this package that is called without the transaction, nil if it is none. What belongs to a
-// value that the handler has made is left out: the transaction may be in it.
-func (h *handler) helper(call ssa.CallInstruction) *handler {
-	fn := call.Common().StaticCallee()
-	recv, _ := receiver(call)
-	if fn == nil || fn.Blocks == nil || fn.Parent() != nil || h.isGiven(call) || recv != nil && !h.outside(recv) {
-		return nil
-	}
-	return newHelper(fn)
-}
-
 // newHelper makes a handler without a transaction of a function that a handler calls.
 func newHelper(fn *ssa.Function) *handler {
 	h := &handler{fn: fn}
 	h.divide(nil)
 	return h
-}
-
-// anyConnection returns the name of a connection that a helper uses, or one that it calls.
-func (h *handler) anyConnection(seen map[*ssa.Function]bool) string {
-	if h == nil || seen[h.fn] {
-		return ""
-	}
-	seen[h.fn] = true
-	for call := range h.calls {
-		if name := h.connection(call); name != "" {
-			return name
-		}
-		if name := h.helper(call).anyConnection(seen); name != "" {
-			return name
-		}
-	}
-	return ""
 }
 
 func sendsStatements(method string) bool {

@@ -3,7 +3,6 @@ package handlercheck
 import (
 	"go/types"
 	"slices"
-	"strings"
 
 	"golang.org/x/tools/go/ssa"
 )
@@ -23,7 +22,7 @@ func findHandlers(funcs []*ssa.Function) []*handler {
 	f := &finder{funcs: funcs, found: map[*ssa.Function]*handler{}, given: map[*ssa.Parameter]bool{}}
 	for _, caller := range funcs {
 		for call := range calls(caller) {
-			if fn := callee(call); fn == nil || fn.Pkg() == nil || !strings.HasPrefix(fn.Pkg().Path(), ownModules) {
+			if !isOwn(callee(call)) {
 				continue
 			}
 			for _, arg := range call.Common().Args {
@@ -107,13 +106,24 @@ func (f *finder) addFunc(fn *ssa.Function, i int) {
 	f.follow(h, fn)
 }
 
+// addCalled adds the functions that receive h's transaction as argument i of a call.
+func (f *finder) addCalled(h *handler, call ssa.CallInstruction, i int) {
+	known := len(f.order)
+	f.add(call.Common().Value, i)
+	for _, added := range f.order[known:] {
+		if added.caller == nil {
+			added.caller, added.call = h, call
+		}
+	}
+}
+
 // follow takes in the functions that a handler, or a literal in it, gives the transaction on to.
 func (f *finder) follow(h *handler, part *ssa.Function) {
 	for call := range calls(part) {
 		if c := call.Common(); !c.IsInvoke() {
 			args := c.Args[len(c.Args)-c.Signature().Params().Len():]
 			if i := slices.IndexFunc(args, func(v ssa.Value) bool { return source(v) == h.tx }); i >= 0 {
-				f.add(c.Value, i)
+				f.addCalled(h, call, i)
 			}
 		}
 	}

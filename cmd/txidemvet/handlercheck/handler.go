@@ -15,6 +15,11 @@ type handler struct {
 
 	// inContext is set when the handler makes a context that has the transaction: whoever gets a context may work with it.
 	inContext bool
+	carriers  map[ssa.Value]bool // the sources of values that may hold the transaction
+
+	// caller passes the transaction to this handler in call. Both are nil if txidem calls it.
+	caller *handler
+	call   ssa.CallInstruction
 }
 
 // calls yields those that the handler makes.
@@ -43,7 +48,7 @@ func (h *handler) outside(v ssa.Value) bool {
 }
 
 // divide finds the parts: all literals that are called, or given to somebody who can call them, and are no handlers. Then it
-// looks for a context with the transaction in them.
+// looks for values and contexts that hold the transaction.
 func (h *handler) divide(handlers map[*ssa.Function]*handler) {
 	h.parts = []*ssa.Function{h.fn}
 	for i := 0; i < len(h.parts); i++ {
@@ -53,8 +58,8 @@ func (h *handler) divide(handlers map[*ssa.Function]*handler) {
 			}
 		}
 	}
-	for call := range h.calls {
-		h.inContext = h.inContext || call.Value() != nil && isContext(call.Value().Type()) && h.isGiven(call)
+	if h.tx != nil {
+		h.findCarriers()
 	}
 }
 

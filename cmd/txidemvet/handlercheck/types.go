@@ -3,6 +3,7 @@ package handlercheck
 import (
 	"go/types"
 	"slices"
+	"strings"
 
 	"golang.org/x/tools/go/ssa"
 )
@@ -29,6 +30,29 @@ func isError(t types.Type) bool { return types.Identical(t, types.Universe.Looku
 func isConnection(t types.Type) bool {
 	return hasMethod(t, "Begin", "BeginTx") && hasMethod(t, "Exec", "ExecContext") && !hasMethod(t, "Commit")
 }
+
+// isExecutor reports whether t executes statements like pgx or database/sql and is not a transaction: a DBTX interface, or a
+// prepared statement.
+func isExecutor(t types.Type) bool {
+	isResult := func(t types.Type) bool {
+		return isNamed(t, pgxPath+"/pgconn", "CommandTag") || isNamed(t, "database/sql", "Result")
+	}
+	return !hasMethod(t, "Commit") && slices.ContainsFunc([]string{"Exec", "ExecContext"}, func(name string) bool {
+		m, _, _ := types.LookupFieldOrMethod(t, true, nil, name)
+		exec, ok := m.(*types.Func)
+		return ok && exec.Signature().Variadic() && hasType(exec.Signature().Results(), isResult)
+	})
+}
+
+// packageOf returns the import path of fn, or "" if fn is nil or predeclared.
+func packageOf(fn *types.Func) string {
+	if fn == nil || fn.Pkg() == nil {
+		return ""
+	}
+	return fn.Pkg().Path()
+}
+
+func isOwn(fn *types.Func) bool { return strings.HasPrefix(packageOf(fn), ownModules) }
 
 func hasMethod(t types.Type, names ...string) bool {
 	return slices.ContainsFunc(names, func(name string) bool {

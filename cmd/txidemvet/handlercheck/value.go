@@ -78,12 +78,20 @@ func captured(free *ssa.FreeVar) ssa.Value {
 // arguments returns what the callers among funcs pass for a parameter.
 func arguments(funcs []*ssa.Function, p *ssa.Parameter) (args []ssa.Value) {
 	at := slices.Index(p.Parent().Params, p)
-	for call := range calls(funcs...) {
-		if fn := call.Common().StaticCallee(); fn != nil && (fn == p.Parent() || fn.Origin() == p.Parent()) {
-			args = append(args, call.Common().Args[at])
-		}
+	for _, call := range callsOf(funcs, p.Parent()) {
+		args = append(args, call.Common().Args[at])
 	}
 	return args
+}
+
+// callsOf returns the static calls of target in funcs.
+func callsOf(funcs []*ssa.Function, target *ssa.Function) (found []ssa.CallInstruction) {
+	for call := range calls(funcs...) {
+		if fn := call.Common().StaticCallee(); fn != nil && (fn == target || fn.Origin() == target) {
+			found = append(found, call)
+		}
+	}
+	return found
 }
 
 func instructions(funcs []*ssa.Function) iter.Seq[ssa.Instruction] {

@@ -145,3 +145,10 @@ func (s *shop) claimed(ctx context.Context, tx pgx.Tx, id string) error {
 	}
 	return insert(ctx, tx, charge)
 }
+
+func (s *shop) repeated(ctx context.Context, tx pgx.Tx, id string) error {
+	if _, err := s.guard.ClaimTx(ctx, tx, id); err != nil { // wrong // want `result of ClaimTx is ignored`
+		return err
+	}
+	return insert(ctx, tx, charge)
+}
