@@ -134,6 +134,7 @@ func (t *storeTest) claims() {
 		}
 	}
 	claim(true)
+	//txidem:ignore only the error is under test
 	if _, err := s.Claim(t.Context(), "m"); !errors.Is(err, txidem.ErrInFlight) {
 		t.Fatalf("Claim of what somebody has claimed: the error is %v, and must be ErrInFlight", err)
 	}

@@ -8,13 +8,14 @@ import (
 	"golang.org/x/tools/go/ssa"
 )
 
-// checkIgnored reports claims whose result is discarded or only logged, so that the caller cannot skip a duplicate.
+// checkIgnored reports claims whose result is discarded or only logged, so that the caller cannot skip a duplicate. Test files
+// are exempt: they claim to set up a record or to provoke an error.
 func checkIgnored(r *reporter, funcs []*ssa.Function) {
 	reported := map[ssa.CallInstruction]bool{}
 	for claim := range calls(funcs...) {
 		fn := callee(claim)
 		for _, call := range ignoring(funcs, claim, verdictResults(fn), map[ssa.CallInstruction]bool{}) {
-			if !reported[call] {
+			if !reported[call] && !strings.HasSuffix(r.pass.Fset.Position(call.Pos()).Filename, "_test.go") {
 				reported[call] = true
 				r.report(call.Pos(), "the result of %s is ignored: a duplicate is not an error, so its work runs again; "+
 					"check the result and skip the work for a duplicate", fn.Name())

@@ -1,0 +1,3 @@
+package outcome
+
+func seedRecord() { _, _ = guard.ClaimTx(ctx, tx, "m") }
