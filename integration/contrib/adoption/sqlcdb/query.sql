@@ -1,0 +1,2 @@
+-- name: InsertCharge :exec
+INSERT INTO charges (account, cents) VALUES ($1, $2);

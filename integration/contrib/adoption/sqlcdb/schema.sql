@@ -1,0 +1,1 @@
+CREATE TABLE charges (account text NOT NULL, cents bigint NOT NULL);

@@ -1,0 +1,11 @@
+# Regenerate with: sqlc generate
+version: "2"
+sql:
+  - engine: postgresql
+    schema: schema.sql
+    queries: query.sql
+    gen:
+      go:
+        package: sqlcdb
+        out: .
+        sql_package: pgx/v5
