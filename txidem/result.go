@@ -1,10 +1,7 @@
 package txidem
 
 import (
-	"bytes"
-	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"reflect"
@@ -51,9 +48,12 @@ func WithResultCodec(c ResultCodec) Option { return option(func(o *options) { o.
 //
 // The result is stored as JSON, of a megabyte at most ([MaxResult]), or by [WithResultCodec]. One that is larger, or cannot
 // be encoded and read back, is a [*ResultError], and nothing of the message is stored. So is the result for a duplicate when
-// the message was processed by another method, without one, or when R has changed since: what is read has to encode to what
-// is stored. Everybody is given what was read back, the first caller too: without unexported fields, and with what JSON
-// makes of an any.
+// the message was processed by another method, without one, or when R has changed so that a field would be added, lost or
+// altered.
+//
+// Every caller, the first included, gets the value that was read back: unexported fields are zero, invalid UTF-8 is U+FFFD,
+// and in an any a struct is a map and a number a float64. A number that this would round, such as most integers above 2^53, is
+// a ResultError: give its field a concrete type.
 //
 // ProcessResult needs the columns of version 3 of package migrations, UPDATE on the table, and no [Config.Former].
 func ProcessResult[R any](
@@ -147,18 +147,24 @@ func (g *Guard) loadResult(ctx context.Context, m *message) (data []byte, err er
 // resultForm is how the results of a message are stored.
 type resultForm[R any] struct {
 	id    string
-	codec ResultCodec
+	codec ResultCodec // nil for JSON
 }
 
 // encode also returns what a duplicate will read, so that everybody has the same answer.
 func (f resultForm[R]) encode(result R) (data []byte, read R, err error) {
-	data, err = cmp.Or[ResultCodec](f.codec, jsonCodec{}).Marshal(result)
+	if f.codec == nil {
+		data, read, err = encodeJSON(result)
+	} else {
+		data, err = f.codec.Marshal(result)
+	}
 	switch {
 	case err != nil:
 		return nil, read, f.refuse("cannot be encoded", err)
 	case len(data) > MaxResult:
 		return nil, read, f.refuse(fmt.Sprintf("has %d bytes, and at most %d are stored: store it elsewhere, and return where",
 			len(data), MaxResult), nil)
+	case f.codec == nil:
+		return data, read, nil
 	case data == nil:
 		data = []byte{} // NULL is none
 	}
@@ -167,7 +173,12 @@ func (f resultForm[R]) encode(result R) (data []byte, read R, err error) {
 }
 
 func (f resultForm[R]) decode(data []byte) (result R, err error) {
-	if err := cmp.Or[ResultCodec](f.codec, jsonCodec{}).Unmarshal(data, &result); err != nil {
+	if f.codec == nil {
+		_, err = jsonComparison{}.decode(data, &result)
+	} else {
+		err = f.codec.Unmarshal(data, &result)
+	}
+	if err != nil {
 		return result, f.refuse(fmt.Sprintf("does not fit into a %s", reflect.TypeFor[R]()), err)
 	}
 	return result, nil
@@ -175,42 +186,4 @@ func (f resultForm[R]) decode(data []byte) (result R, err error) {
 
 func (f resultForm[R]) refuse(problem string, err error) error {
 	return Permanent(&ResultError{ID: f.id, Problem: problem, Err: err})
-}
-
-// jsonCodec is the default form of results.
-type jsonCodec struct{}
-
-// Marshal refuses a struct of which nothing would be stored: whoever has written its fields in lower case meant them.
-func (jsonCodec) Marshal(v any) ([]byte, error) {
-	data, err := json.Marshal(v)
-	if err == nil && string(data) == "{}" && allHidden(v) {
-		err = fmt.Errorf("no field of a %T is exported", v)
-	}
-	return data, err
-}
-
-// allHidden reports whether JSON sees none of the fields that a struct has.
-func allHidden(v any) bool {
-	s := reflect.Indirect(reflect.ValueOf(v))
-	if _, own := v.(json.Marshaler); own || s.Kind() != reflect.Struct || s.NumField() == 0 {
-		return false
-	}
-	for _, f := range reflect.VisibleFields(s.Type()) {
-		if f.IsExported() {
-			return false
-		}
-	}
-	return true
-}
-
-// Unmarshal refuses a text that v does not encode to: a field of the one is missing in the other.
-func (jsonCodec) Unmarshal(data []byte, v any) error {
-	if err := json.Unmarshal(data, v); err != nil {
-		return err
-	}
-	again, err := json.Marshal(v)
-	if err == nil && !bytes.Equal(again, data) {
-		err = fmt.Errorf("it would become %s", cut(string(again)))
-	}
-	return err
 }
