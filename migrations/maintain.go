@@ -5,11 +5,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"math/rand/v2"
 	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/txidem/txidem-go/internal/pgerr"
 )
 
 // DefaultAhead is how far ahead partitions are made when [MaintainOptions.Ahead] is zero: maintenance may fail for a
@@ -31,7 +34,8 @@ type MaintainDB interface {
 type MaintainOptions struct {
 	// Retention names every consumer that uses the table, with how long it keeps its records: 0 is for ever. A partition
 	// goes when the longest of them has passed. With one that is for ever, or without any consumer, nothing is dropped. Name
-	// them from the first run on: it makes the partitions of the past, and no later one does. Default: no consumer.
+	// them from the first run on: it makes the partitions of the past, and no later run reaches further back.
+	// Default: no consumer.
 	Retention map[string]time.Duration
 
 	// OnlyThese says that no other consumer uses the table, so that partitions are dropped without being read. It is for
@@ -46,7 +50,8 @@ type MaintainOptions struct {
 	// for the first time. A transaction in the way is not foreseen. Default false.
 	DryRun bool
 
-	// Observe is called after each run of [RunMaintainer], with what Maintain returned. Default: nobody is told.
+	// Observe is called after each run of [RunMaintainer], with what Maintain returned. Default: errors are logged
+	// through [slog.Default].
 	Observe func(MaintainReport, error)
 }
 
@@ -81,9 +86,9 @@ func (r MaintainReport) String() string {
 // handler stays in its transaction; only one of a message that has expired may, for half a second.
 //
 // Times are those of the server's clock. The first call makes partitions for the past as well, as far back as the longest
-// retention, or a fortnight when something is kept for ever, so that messages of that age can be claimed. Past ones are
-// never made again: a message whose record has gone with its partition is refused, and does not run twice. A retention that
-// grows therefore holds for what is still there.
+// retention, or a fortnight when something is kept for ever, so that messages of that age can be claimed. Later calls
+// continue from the newest partition, which fills the gap left by any downtime. A past range before that partition is never
+// created: it may have been dropped, and its messages would run twice. A longer retention applies to what is still there.
 //
 // A partition is dropped when it ended longer ago than the longest retention and five minutes, the tolerance for message
 // times ahead of the clock. It is kept, and reported, when it holds a record of a consumer that is not in
@@ -92,6 +97,10 @@ func (r MaintainReport) String() string {
 // seconds for ten million records. [MaintainOptions.OnlyThese] spares that.
 //
 // The role must own the table and have CREATE on its schema. The roles that claim need no rights on partitions.
+// Each call revokes a privilege on a partition if its grantee lacks it on the table, or is subject to row security there.
+//
+// If a connection turns out to lead to a standby, as after a failover, and db has a Reset method like *pgxpool.Pool, Maintain
+// resets it and tries once more.
 //
 // A table that is not partitioned by [Config.PartitionBy], or has a default partition, is a [*LayoutError], and nothing is
 // changed.
@@ -100,26 +109,42 @@ func Maintain(ctx context.Context, db MaintainDB, cfg *Config, o MaintainOptions
 	if err = cmp.Or(err, notNil(db)); err != nil {
 		return MaintainReport{}, err
 	}
-	if err = m.create(ctx); err == nil {
-		err = m.drop(ctx)
+	err = m.run(ctx)
+	if pool, ok := db.(interface{ Reset() }); ok && onStandby(err) {
+		pool.Reset()
+		m.report.Kept = nil // the second run finds them again
+		err = m.run(ctx)
 	}
 	return m.report, err
 }
 
+func (m *maintainer) run(ctx context.Context) error {
+	if err := m.create(ctx); err != nil {
+		return err
+	}
+	return m.drop(ctx)
+}
+
+// onStandby reports whether err is a standby's response to BEGIN READ WRITE.
+func onStandby(err error) bool { return pgerr.State(err) == notSupported }
+
 // RunMaintainer calls [Maintain] at once and then about every so often, until ctx ends, and returns its error. Errors of a
-// run are told to [MaintainOptions.Observe], and the next one tries again. It returns at once, with a *ConfigError, what no
-// run can do. Once an hour is often enough for every interval.
+// run go to [MaintainOptions.Observe] or the log, and the next one tries again. It returns at once, with a *ConfigError, what
+// no run can do. Once an hour is often enough for every interval.
 func RunMaintainer(ctx context.Context, db MaintainDB, cfg *Config, every time.Duration, o MaintainOptions) error {
 	if every <= 0 {
 		return refusal("every", fmt.Errorf("is %s: it must be positive", every))
 	}
-	if _, err := newMaintainer(db, cfg, o); err != nil {
+	m, err := newMaintainer(db, cfg, o)
+	if err != nil {
 		return err
 	}
 	for {
 		report, err := Maintain(ctx, db, cfg, o)
 		if o.Observe != nil {
 			o.Observe(report, err)
+		} else if err != nil && ctx.Err() == nil {
+			slog.ErrorContext(ctx, "txidem: partition maintenance failed", "schema", m.Schema, "table", m.Table, "error", err)
 		}
 		select {
 		case <-ctx.Done():

@@ -44,21 +44,33 @@ func (m *maintainer) createSome(ctx context.Context) (created []string, err erro
 		if !m.o.DryRun {
 			missing = missing[:min(createAtOnce, len(missing))]
 		}
-		var text strings.Builder
 		for _, p := range missing {
 			created = append(created, p.name)
-			text.WriteString(m.createSQL(p, t.owner))
 		}
-		if len(missing) == 0 || m.o.DryRun {
+		if m.o.DryRun {
 			return nil
 		}
-		_, err := tx.Exec(ctx, text.String())
-		if pgerr.State(err) == duplicateTable {
-			return &failure{doing: "making partitions", cause: err, hint: ": rename what has the name of a partition"}
+		if err := m.attach(ctx, tx, missing, t.owner); err != nil {
+			return err
 		}
-		return err
+		return m.restrict(ctx, tx) // before default privileges on the new partitions become visible
 	})
 	return created, err
+}
+
+func (m *maintainer) attach(ctx context.Context, tx pgx.Tx, partitions []partition, owner string) error {
+	if len(partitions) == 0 {
+		return nil
+	}
+	var text strings.Builder
+	for _, p := range partitions {
+		text.WriteString(m.createSQL(p, owner))
+	}
+	_, err := tx.Exec(ctx, text.String())
+	if pgerr.State(err) == duplicateTable {
+		return &failure{doing: "making partitions", cause: err, hint: ": rename what has the name of a partition"}
+	}
+	return err
 }
 
 func (m *maintainer) createSQL(p partition, owner string) string {
@@ -78,19 +90,29 @@ func (m *maintainer) missing(t table) []partition {
 			made = p.to
 		}
 	}
-	back, expire := m.o.longest()
-	if !expire {
-		back = max(back, fortnight)
-	}
 	var missing []partition
 	until := t.now.Add(m.o.Ahead + sqlgen.FutureTolerance)
-	for from := m.PartitionBy.start(t.now.Add(-back)); !from.After(until); from = m.PartitionBy.next(from) {
+	for from := m.PartitionBy.start(m.oldest(t.now, made)); !from.After(until); from = m.PartitionBy.next(from) {
 		p := m.newPartition(from)
 		if !there[from] && (p.to.After(t.now) || !from.Before(made)) {
 			missing = append(missing, p)
 		}
 	}
 	return missing
+}
+
+// oldest returns the earliest message time that needs a partition. made is the end of the newest partition, or zero. If
+// records are kept forever, that includes the whole time since then, however long maintenance was down.
+func (m *maintainer) oldest(now, made time.Time) time.Time {
+	back, expire := m.o.longest()
+	switch {
+	case expire:
+		return now.Add(-back)
+	case made.IsZero():
+		return now.Add(-max(back, fortnight))
+	default:
+		return now.Add(-max(now.Sub(made), 0))
+	}
 }
 
 // locked runs fn in a transaction that holds the migration lock, with what the catalogue says under it.
