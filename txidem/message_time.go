@@ -4,6 +4,8 @@ import (
 	"encoding/hex"
 	"strings"
 	"time"
+
+	"github.com/txidem/txidem-go/internal/scopedid"
 )
 
 // WithMessageTime says when the message was made, as its producer says; see [Config.MessageTime], which it comes before.
@@ -58,17 +60,45 @@ func storable(t time.Time) time.Time {
 	}
 }
 
-// TimeOfUUIDv7 returns the time in a UUID of version 7, in its form of 36 characters. It is false for any other text. It is
-// for [Config.MessageTime].
+// TimeOfUUIDv7 returns the time in a version 7 UUID, for [Config.MessageTime]. It reads upper and lower case, with or without
+// dashes, in braces or parentheses, after "urn:uuid:", and as the key in an id of contrib/http. It is false for any other
+// text. The id is still stored verbatim: two spellings of one UUID are two messages.
+//
+// One in 64 hashes of 32 hex digits looks like a UUIDv7, so without dashes only a time from 2020 to a year from now counts.
+// About one hash in 70,000 still passes: if your ids include hashes, wrap this function to exclude them.
 func TimeOfUUIDv7(id string) (time.Time, bool) {
-	if len(id) != 36 || id[8] != '-' || id[13] != '-' || id[18] != '-' || id[23] != '-' {
+	id = bareUUID(scopedid.Key(id))
+	dashed := len(id) == 36 && id[8] == '-' && id[13] == '-' && id[18] == '-' && id[23] == '-'
+	if dashed {
+		id = id[:8] + id[9:13] + id[14:18] + id[19:23] + id[24:]
+	}
+	b, err := hex.DecodeString(id)
+	if err != nil || len(b) != 16 || b[6]>>4 != 7 || b[8]>>6 != 0b10 {
 		return time.Time{}, false
 	}
-	b, err := hex.DecodeString(id[:8] + id[9:13] + id[14:18] + id[19:23] + id[24:])
-	if err != nil || b[6]>>4 != 7 || b[8]>>6 != 0b10 {
-		return time.Time{}, false
+	if made := sinceEpoch(b[:6]); dashed || plausible(made) {
+		return made, true
 	}
-	return sinceEpoch(b[:6]), true
+	return time.Time{}, false
+}
+
+// bareUUID removes a URN prefix or enclosing brackets.
+func bareUUID(id string) string {
+	const urn = "urn:uuid:"
+	switch last := len(id) - 1; {
+	case last < len(urn):
+		return id
+	case strings.EqualFold(id[:len(urn)], urn):
+		return id[len(urn):]
+	case id[0] == '{' && id[last] == '}', id[0] == '(' && id[last] == ')':
+		return id[1:last]
+	default:
+		return id
+	}
+}
+
+func plausible(made time.Time) bool {
+	return made.UTC().Year() >= 2020 && made.Before(time.Now().AddDate(1, 0, 0))
 }
 
 // sinceEpoch reads milliseconds since 1970, the most significant byte first.
@@ -83,9 +113,10 @@ func sinceEpoch(b []byte) time.Time {
 // crockford are the digits of a ULID.
 const crockford = "0123456789ABCDEFGHJKMNPQRSTVWXYZ"
 
-// TimeOfULID returns the time in a ULID of 26 characters, in either case. It is false for any other text. It is for
-// [Config.MessageTime].
+// TimeOfULID returns the time in a ULID of 26 characters, in either case, also as the key in an id of contrib/http. It is
+// false for any other text. It is for [Config.MessageTime].
 func TimeOfULID(id string) (time.Time, bool) {
+	id = scopedid.Key(id)
 	if len(id) != 26 || id[0] > '7' {
 		return time.Time{}, false
 	}

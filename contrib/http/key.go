@@ -1,10 +1,10 @@
 package idempotent
 
 import (
-	"crypto/sha256"
-	"encoding/base64"
 	"net/http"
 	"strings"
+
+	"github.com/txidem/txidem-go/internal/scopedid"
 )
 
 // KeyHeader is the header of a request that has its key.
@@ -16,10 +16,11 @@ const maxKey = 255
 // MessageID returns the id by which txidem knows a key, for Guard.Forget and its like. It begins with the key, so that
 // those that are made in the order of time stay in it, and ends with a hash of the scope. That is always as long, and so no
 // two pairs have one id, whatever is in them.
-func MessageID(scope, key string) string {
-	sum := sha256.Sum256([]byte(scope))
-	return key + "@" + base64.RawURLEncoding.EncodeToString(sum[:])
-}
+func MessageID(scope, key string) string { return scopedid.New(scope, key) }
+
+// KeyOf returns the key in an id made by [MessageID]. Use it in your own txidem.Config.MessageTime, which receives the id;
+// txidem.TimeOfUUIDv7 and TimeOfULID find the key themselves.
+func KeyOf(messageID string) string { return scopedid.Key(messageID) }
 
 // keyIn returns the key of a request, or "" when it has none. ok is false for what cannot be one.
 func keyIn(h http.Header) (key string, ok bool) {
