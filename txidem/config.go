@@ -199,6 +199,7 @@ type options struct {
 	observer   Observer
 	savepoints bool
 	codec      ResultCodec
+	fallback   func(result []byte) bool
 }
 
 type option func(*options)

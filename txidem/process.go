@@ -2,6 +2,7 @@ package txidem
 
 import (
 	"context"
+	"errors"
 
 	"github.com/jackc/pgx/v5"
 
@@ -80,16 +81,13 @@ func (r *run) observed(ctx context.Context, s *single, opts []Option) (Outcome, 
 		if err := s.g.describe(&s.message, &o.facts, 0); err != nil {
 			return 0, err
 		}
-		if s.hasID && s.answer != nil {
-			if err := s.g.extended("results"); err != nil {
-				return 0, err
-			}
+		var res attemptResult
+		if s.hasID && s.read != nil {
+			res.outcome, res.err = s.deliverResult(ctx, r, o.fallback)
+		} else {
+			res = r.deliver(ctx)
 		}
-		res := r.deliver(ctx)
 		r.event.TooOld = s.late
-		if res.err == nil && s.found && s.answer != nil {
-			res.err = s.answer(ctx)
-		}
 		return outcomeOf(res.outcome, lasting(&s.message, res.err))
 	})
 }
@@ -97,13 +95,14 @@ func (r *run) observed(ctx context.Context, s *single, opts []Option) (Outcome, 
 // single is the mode of one message and its handler.
 type single struct {
 	message
-	g      *Guard
-	fn     Handler
-	answer func(context.Context) error // reads what is stored for a duplicate; nil where nothing is
-	hasID  bool
-	found  bool // the outcome is that of a record which was there
+	g     *Guard
+	fn    Handler
+	read  func(stored []byte) error // decodes the result for a duplicate; nil except in ProcessResult
+	hasID bool
+	found bool // the outcome is that of a record which was there
 
-	overSQL bool // it needs no pool of pgx
+	mismatched bool // the record that was there has another fingerprint
+	overSQL    bool // it needs no pool of pgx
 }
 
 func (s *single) attempt(ctx context.Context, r *run) attemptResult { return r.transact(ctx, s) }
@@ -126,7 +125,7 @@ func (s *single) open(ctx context.Context, t *transaction, before history) (bool
 		return false, 0, err
 	}
 	outcome, err := s.g.verdict(found, &s.message, before)
-	s.found = err == nil
+	s.found, s.mismatched = err == nil, errors.Is(err, ErrFingerprintMismatch)
 	return false, outcome, err
 }
 

@@ -42,6 +42,13 @@ type ResultCodec interface {
 // WithResultCodec has [ProcessResult] store results in another form than JSON, such as that of protocol buffers.
 func WithResultCodec(c ResultCodec) Option { return option(func(o *options) { o.codec = c }) }
 
+// WithFingerprintFallback lets [ProcessResult] accept a duplicate whose fingerprint differs, for messages that can be encoded
+// in more than one way. matches receives the encoded result that is stored for the id, and reports whether it belongs to this
+// message. If not, the error is [ErrFingerprintMismatch] as usual. Other entry points ignore the option.
+func WithFingerprintFallback(matches func(result []byte) bool) Option {
+	return option(func(o *options) { o.fallback = matches })
+}
+
 // ProcessResult is [Guard.Process] for a command that is answered: what fn returns is stored with the record, in the
 // transaction of fn, and every duplicate is given it, for as long as the record is kept. A client that repeats its request,
 // since the answer was lost, has the same one.
@@ -85,7 +92,7 @@ func ProcessResult[R any](
 func (g *Guard) processResult(
 	ctx context.Context, id string, fn func(context.Context, pgx.Tx) ([]byte, error), read func([]byte) error, opts []Option,
 ) (Outcome, error) {
-	s := &single{g: g, message: message{id: id}}
+	s := &single{g: g, message: message{id: id}, read: read}
 	s.fn = func(ctx context.Context, tx pgx.Tx) error {
 		data, err := fn(ctx, tx)
 		if err != nil || !s.hasID {
@@ -93,15 +100,36 @@ func (g *Guard) processResult(
 		}
 		return g.storeResult(ctx, tx, &s.message, data)
 	}
-	s.answer = func(ctx context.Context) error {
-		stored, err := g.loadResult(ctx, &s.message)
-		if err != nil {
-			return err
-		}
-		return read(stored)
-	}
 	r := run{mode: s}
 	return r.observed(ctx, s, opts)
+}
+
+// deliverResult delivers a message of ProcessResult, and reads the stored result if it finds a record.
+func (s *single) deliverResult(ctx context.Context, r *run, fallback func([]byte) bool) (Outcome, error) {
+	if err := s.g.extended("results"); err != nil {
+		return 0, err
+	}
+	res := r.deliver(ctx)
+	var mismatch error
+	if s.mismatched && fallback != nil {
+		// Confirm the duplicate without the fingerprint. If the record is gone by then, none may be made without one.
+		mismatch, s.print = res.err, nil
+		s.fn = func(context.Context, pgx.Tx) error { return s.g.keyed(errResultGone, s.id) }
+		res = r.deliver(ctx)
+	}
+	if res.err != nil || !s.found {
+		return res.outcome, res.err
+	}
+	switch stored, err := s.g.loadResult(ctx, &s.message); {
+	case err != nil:
+		return 0, err
+	case mismatch != nil && (stored == nil || !fallback(stored)):
+		return 0, mismatch
+	case stored == nil:
+		return 0, Permanent(&ResultError{ID: s.id, Problem: "is not there: it was processed without one"})
+	default:
+		return res.outcome, s.read(stored)
+	}
 }
 
 func (g *Guard) storeResult(ctx context.Context, tx pgx.Tx, m *message, data []byte) error {
@@ -128,6 +156,7 @@ func lost(tx pgx.Tx) bool {
 // errResultGone: the message was forgotten, or has expired, between the claim that found it and the look at its result.
 var errResultGone = errors.New("txidem: the record has just been removed: have the message redelivered")
 
+// loadResult returns nil for a message that was processed without a result.
 func (g *Guard) loadResult(ctx context.Context, m *message) (data []byte, err error) {
 	err = g.withRetry(ctx, func(s session) error {
 		return s.query(ctx, g.results.Load, g.key(m), func(row scanner) error { return row.Scan(&data) })
@@ -137,8 +166,6 @@ func (g *Guard) loadResult(ctx context.Context, m *message) (data []byte, err er
 		return nil, g.keyed(errResultGone, m.id)
 	case err != nil:
 		return nil, g.explain(ctx, "read the result", err)
-	case data == nil:
-		return nil, Permanent(&ResultError{ID: m.id, Problem: "is not there: it was processed without one"})
 	default:
 		return data, nil
 	}

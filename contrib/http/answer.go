@@ -1,14 +1,14 @@
 package idempotent
 
 import (
-	"maps"
+	"fmt"
 	"net/http"
 	"slices"
 	"strings"
 	"unicode/utf8"
 )
 
-// answer is what is stored of a response. Records outlive versions: a new field needs omitempty.
+// answer is what is stored of a response. The previous release rejects unknown fields, so additions go into a [note].
 type answer struct {
 	Status int         `json:"status"`
 	Header http.Header `json:"header,omitempty"` // what the handler has changed; without values: removed
@@ -18,51 +18,85 @@ type answer struct {
 	Raw map[string][][]byte `json:"raw,omitempty"`
 }
 
-// setHeader takes what the handler has changed.
-func (a *answer) setHeader(changed http.Header) {
-	a.Header = changed
-	for name, values := range changed {
-		if utf8.ValidString(strings.Join(values, "")) {
+// note is metadata of an answer. It is stored as the removal of a header field whose name is invalid, and so has no effect on
+// a release that does not know it.
+type note string
+
+func (a *answer) add(n note) { a.Header[":"+string(n)] = nil }
+
+func (a *answer) has(n note) bool {
+	_, found := a.Header[":"+string(n)]
+	return found
+}
+
+// outerNote says at which index outer middleware's values of a field go among the handler's. Without it they are replaced.
+func outerNote(name string, index int) note { return note(fmt.Sprintf("outer %s %d", name, index)) }
+
+// setHeader stores the handler's changes to the header, without the values that outer middleware had set before. For each
+// field that the handler extended, it returns the outer values that the handler kept.
+func (a *answer) setHeader(before, after http.Header) (kept http.Header) {
+	a.Header, kept = http.Header{}, http.Header{}
+	for name := range before {
+		if _, found := after[name]; !found {
+			a.Header[name] = nil
+		}
+	}
+	for name, values := range after {
+		outer := before[name]
+		if slices.Equal(values, outer) {
 			continue
 		}
-		if a.Raw == nil {
-			a.Raw = map[string][][]byte{}
+		isOuter := func(value string) bool { return slices.Contains(outer, value) }
+		a.setField(name, slices.DeleteFunc(slices.Clone(values), isOuter))
+		if index := slices.IndexFunc(values, isOuter); index >= 0 {
+			a.add(outerNote(name, index))
+			kept[name] = slices.DeleteFunc(slices.Clone(values), func(value string) bool { return !isOuter(value) })
+		} else if len(outer) == 0 && (name == "Set-Cookie" || name == "Vary") { // middleware adds these to some responses only
+			a.add(outerNote(name, 0))
 		}
-		for _, value := range values {
-			a.Raw[name] = append(a.Raw[name], []byte(value))
-		}
-		delete(changed, name)
+	}
+	return kept
+}
+
+func (a *answer) setField(name string, values []string) {
+	if utf8.ValidString(strings.Join(values, " ")) {
+		a.Header[name] = values
+		return
+	}
+	if a.Raw == nil {
+		a.Raw = map[string][][]byte{}
+	}
+	for _, value := range values {
+		a.Raw[name] = append(a.Raw[name], []byte(value))
 	}
 }
 
 // send gives the answer. A client that is gone by now can repeat its request.
 func (a *answer) send(w http.ResponseWriter) {
 	for name, values := range a.Header {
-		if len(values) == 0 {
-			w.Header().Del(name)
-			continue
-		}
-		w.Header()[name] = values
+		a.sendField(w.Header(), name, values)
 	}
-	for name, values := range a.Raw {
-		w.Header().Del(name)
-		for _, value := range values {
-			w.Header().Add(name, string(value))
+	for name, raw := range a.Raw {
+		values := make([]string, len(raw))
+		for i, value := range raw {
+			values[i] = string(value)
 		}
+		a.sendField(w.Header(), name, values)
 	}
 	w.WriteHeader(a.Status)
 	_, _ = w.Write(a.Body) //nolint:gosec // what the handler has answered, for whom it has answered it
 }
 
-// changes returns what makes after from before.
-func changes(before, after http.Header) http.Header {
-	changed := maps.Clone(after)
-	for name, values := range before {
-		if now, there := after[name]; !there {
-			changed[name] = nil
-		} else if slices.Equal(now, values) {
-			delete(changed, name)
+func (a *answer) sendField(header http.Header, name string, values []string) {
+	for i := 0; i <= len(values) && len(header[name]) > 0; i++ {
+		if a.has(outerNote(name, i)) {
+			values = slices.Concat(values[:i], header[name], values[i:])
+			break
 		}
 	}
-	return changed
+	if len(values) == 0 {
+		header.Del(name)
+		return
+	}
+	header[name] = values
 }

@@ -2,13 +2,12 @@ package idempotent
 
 import (
 	"bytes"
-	"cmp"
 	"context"
-	"crypto/sha256"
 	"errors"
-	"fmt"
 	"io"
 	"net/http"
+
+	"github.com/txidem/txidem-go/txidem"
 )
 
 // call is a request that was read, so that it can be handed to its handler again.
@@ -16,6 +15,10 @@ type call struct {
 	id   string // of the message; "" without a key
 	r    *http.Request
 	body []byte
+
+	fingerprint []byte
+	parts       []byte // the hash of a multipart body without its boundary, or nil
+	unverified  bool   // the body was consumed, so the request cannot be compared with another
 }
 
 // read takes in a request, or says why it is refused.
@@ -44,18 +47,22 @@ func (m *Middleware) read(w http.ResponseWriter, r *http.Request) (*call, *probl
 		return nil, &longBody
 	case err != nil:
 		return nil, &brokenBody
-	case len(c.body) == 0 && r.ContentLength > 0:
+	case len(c.body) == 0 && r.ContentLength > 0 && len(r.PostForm) == 0 && !c.hasMultipartForm():
+		return nil, &spentBody
+	case c.id != "" && c.identify() != nil:
 		return nil, &spentBody
 	default:
 		return c, nil
 	}
 }
 
-// fingerprint is the same for each repetition: a hash of what the client has sent but for the header.
-func (c *call) fingerprint() []byte {
-	head := fmt.Appendf(nil, "%s %q\n", c.r.Method, cmp.Or(c.r.RequestURI, c.r.URL.RequestURI()))
-	sum := sha256.Sum256(append(head, c.body...))
-	return sum[:]
+// options returns what tells a retry of the request from another request with its key.
+func (c *call) options() []txidem.Option {
+	opts := []txidem.Option{txidem.WithFingerprint(c.fingerprint)}
+	if c.parts != nil {
+		opts = append(opts, txidem.WithFingerprintFallback(c.sameParts))
+	}
+	return opts
 }
 
 // request returns the request for one run of the handler.

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
+	"maps"
 	"net/http"
 
 	"github.com/jackc/pgx/v5"
@@ -37,8 +39,8 @@ type Middleware struct {
 	cfg   Config
 }
 
-// New makes a Middleware over a Guard of txidem.New, with a table of txidem's own and no Former: others have no room for
-// answers, and each request with a key fails. Its Observer is told about errors, which clients are not. The Guard's Consumer
+// New makes a Middleware over a Guard of txidem.New. It returns an error for a Guard that cannot store responses; see
+// [txidem.Guard.ValidateResults]. Its Observer is told about errors, which clients are not. The Guard's Consumer
 // is the name of the API: a key counts once for all handlers that share it, and no other messages should. Its RequireID
 // refuses requests without a key, its InFlightWait is how long a repetition waits for the first request before it is told to
 // come back, and its Retention is how long answers are kept.
@@ -50,6 +52,9 @@ func New(guard *txidem.Guard, cfg *Config) (*Middleware, error) {
 		return nil, errors.New("idempotent: Config: Scope is required: it keeps the keys of two callers apart")
 	case cfg.MaxBody < 0:
 		return nil, errors.New("idempotent: Config: MaxBody is negative")
+	}
+	if err := guard.ValidateResults(); err != nil {
+		return nil, fmt.Errorf("idempotent: the guard cannot store responses: %w", err)
 	}
 	m := &Middleware{guard: guard, cfg: *cfg}
 	m.cfg.MaxBody = cmp.Or(m.cfg.MaxBody, DefaultMaxBody)
@@ -88,7 +93,7 @@ func (m *Middleware) Handle(h Handler) http.HandlerFunc {
 		}
 		given, outcome, err := m.process(w.Header(), c, h)
 		if err != nil {
-			fail(w, r, err)
+			fail(w, c, err)
 			return
 		}
 		if outcome == txidem.Duplicate {
@@ -101,12 +106,18 @@ func (m *Middleware) Handle(h Handler) http.HandlerFunc {
 // process returns the answer that is stored for a request. outside is the header as it was before h.
 func (m *Middleware) process(outside http.Header, c *call, h Handler) (answer, txidem.Outcome, error) {
 	var last answer
+	var kept http.Header
 	run := func(ctx context.Context, tx pgx.Tx) (_ answer, err error) {
 		rec := record(outside)
 		last, err = rec.end(h(rec, c.request(ctx), tx))
+		kept = rec.kept
+		if err == nil && c.parts != nil {
+			last.add(c.partsNote())
+		}
 		return last, err
 	}
-	given, outcome, err := txidem.ProcessResult(c.r.Context(), m.guard, c.id, run, txidem.WithFingerprint(c.fingerprint()))
+	given, outcome, err := txidem.ProcessResult(c.r.Context(), m.guard, c.id, run, c.options()...)
+	maps.Copy(outside, kept)
 	if errors.Is(err, txidem.ErrTxAborted) {
 		err = &failure{answer: last, err: err} // h knew that a statement had failed, answered to it, and returned nil
 	}

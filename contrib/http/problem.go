@@ -36,6 +36,11 @@ var (
 		Status: http.StatusUnprocessableEntity, Title: "Idempotency-Key is already used",
 		Detail: "Another request was answered under this key. Repeat that one as it was, or take a new key.",
 	}
+	unverifiedRetry = problem{
+		Status: usedKey.Status, Title: usedKey.Title,
+		Detail: "A request was processed under this key. The server cannot tell whether this is the same one, because its " +
+			"middleware consumed the body.",
+	}
 	outstanding = problem{
 		Status: http.StatusConflict, Title: "A request is outstanding for this Idempotency-Key",
 		Detail: "Repeat the request later to get its answer.",
@@ -77,13 +82,16 @@ func (p *problem) send(w http.ResponseWriter) {
 }
 
 // fail answers a request that ended in an error.
-func fail(w http.ResponseWriter, r *http.Request, err error) {
+func fail(w http.ResponseWriter, c *call, err error) {
 	var own *failure
 	if errors.As(err, &own) && own.answer.Status >= 400 {
 		own.answer.send(w)
 		return
 	}
-	p := problemOf(err, own != nil, r.Context().Err() != nil)
+	p := problemOf(err, own != nil, c.r.Context().Err() != nil)
+	if p == usedKey && c.unverified {
+		p = unverifiedRetry
+	}
 	if p.Status == http.StatusConflict || p.Status == http.StatusServiceUnavailable {
 		p.after = max(txidem.RetryAfter(err), time.Second)
 	}

@@ -20,6 +20,7 @@ var (
 // recorder is the http.ResponseWriter of one run of a handler.
 type recorder struct {
 	before  http.Header // what was set outside
+	kept    http.Header // the outer values that remain in the fields that the handler extended
 	header  http.Header
 	answer  answer // without a Status: not begun
 	tooLong bool
@@ -39,7 +40,7 @@ func (rec *recorder) WriteHeader(status int) {
 	}
 	if rec.answer.Status == 0 && status >= 200 {
 		rec.answer.Status = status
-		rec.answer.setHeader(changes(rec.before, rec.header.Clone()))
+		rec.kept = rec.answer.setHeader(rec.before, rec.header)
 	}
 }
 
