@@ -1,11 +1,23 @@
 package txidem
 
 import (
+	"cmp"
 	"context"
+	"fmt"
 
 	"github.com/jackc/pgx/v5"
 
 	"github.com/txidem/txidem-go/internal/handlertx"
+)
+
+// The limits of one batch. A larger one is rejected before anything is sent: every result is an [ErrMisuse] that is
+// [Retryable], because the messages themselves are valid.
+const (
+	// MaxBatch is the largest number of messages in a batch.
+	MaxBatch = 10_000_000
+
+	// MaxBatchBytes is the largest total length of a batch's ids: 1 GiB, the limit of a PostgreSQL protocol message.
+	MaxBatchBytes = 1 << 30
 )
 
 // Result is what became of one message of a batch. Err is nil when there is an Outcome: ack the message. Otherwise [Settle]
@@ -25,7 +37,7 @@ type Result struct {
 // [WithSavepoints]. The others are processed. A failure that no message is to blame for, such as a server that is away or an
 // ended ctx, is the result of all messages that are not processed yet. See "Batches" in the package's documentation.
 //
-// ProcessBatch is safe for concurrent use.
+// A batch is limited by [MaxBatch] and [MaxBatchBytes]. ProcessBatch is safe for concurrent use.
 func (g *Guard) ProcessBatch(
 	ctx context.Context, ids []string, fn func(ctx context.Context, tx pgx.Tx, fresh []int) error, opts ...BatchOption,
 ) []Result {
@@ -36,10 +48,22 @@ func (g *Guard) ProcessBatch(
 		return failedResults(ids, handlertx.Setup("txidem: ProcessBatch needs a handler, got nil"))
 	}
 	o := collectBatch(g.cfg.Observer, opts)
-	if err := o.misfit(true, len(ids)); err != nil {
+	if err := cmp.Or(o.misfit(true, len(ids)), checkBatchSize(ids)); err != nil {
 		return failedResults(ids, err)
 	}
 	return g.batch(ctx, ids, o, fn)
+}
+
+func checkBatchSize(ids []string) error {
+	var size int64
+	for _, id := range ids {
+		size += int64(min(len(id), MaxID)) // a longer id is rejected on its own
+	}
+	if len(ids) <= MaxBatch && size <= MaxBatchBytes {
+		return nil
+	}
+	return handlertx.Setup(fmt.Sprintf("txidem: the batch has %d ids with %d bytes, and the limits are %d ids and %d bytes: "+
+		"nothing was processed: use smaller batches", len(ids), size, MaxBatch, MaxBatchBytes))
 }
 
 func failedResults(ids []string, err error) []Result {

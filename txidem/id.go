@@ -92,11 +92,11 @@ func (g *Guard) whileHeld(ctx context.Context, err error) error {
 	return err
 }
 
-// The limits of the table's key columns, in bytes. With them the largest key is far below what an index entry can hold.
-const (
-	maxIDBytes       = 1024
-	maxConsumerBytes = 255
-)
+// MaxID is the length of the longest message id, in bytes. A longer one is rejected with [ErrInvalidID].
+const MaxID = 1024
+
+// maxConsumerBytes keeps the largest key, with MaxID, far below what an index entry can hold.
+const maxConsumerBytes = 255
 
 // keyProblem says why PostgreSQL could not store s verbatim as a key column, or returns "".
 func keyProblem(s string, limit int) string {
@@ -120,7 +120,7 @@ func checkID(id string, required bool) (guarded bool, err error) {
 	if id == "" && !required {
 		return false, nil
 	}
-	if problem := keyProblem(id, maxIDBytes); problem != "" {
+	if problem := keyProblem(id, MaxID); problem != "" {
 		return false, &IDError{ID: id, Problem: problem}
 	}
 	return true, nil

@@ -25,7 +25,7 @@ type Config struct {
 	Concurrency int
 
 	// BatchSize is how many records a batch of [ConsumeBatches] has at most: all of them wait for its COMMIT. Default 100
-	// ([DefaultBatchSize]).
+	// ([DefaultBatchSize]); capped at [txidem.MaxBatch].
 	BatchSize int
 
 	// Timeout ends the context of a handler. It bounds all that a try does, the waits for a connection and for a copy in
@@ -50,6 +50,7 @@ func (c Config) resolve() Config {
 	if c.BatchSize == 0 {
 		c.BatchSize = DefaultBatchSize
 	}
+	c.BatchSize = min(c.BatchSize, txidem.MaxBatch)
 	if c.Timeout == 0 {
 		c.Timeout = DefaultTimeout
 	}

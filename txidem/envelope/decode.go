@@ -7,6 +7,10 @@ import (
 	"strconv"
 )
 
+// MaxSize is the length of the longest envelope, in bytes: 512 MiB, the largest message that RabbitMQ can be configured to
+// accept.
+const MaxSize = 512 << 20
+
 // The members that Decode interprets, for each object.
 var (
 	envelopeKeys   = []string{"job", "urn", "trace_id", "data", "meta", "attempts", "dead_letter"}
@@ -17,6 +21,7 @@ var (
 // Decode reads one envelope from body. The result shares no memory with body.
 //
 // It refuses, with an [*Error] and a zero Envelope:
+//   - a body longer than [MaxSize], or nested more than 10,000 levels deep (ErrMalformed);
 //   - what is not exactly one JSON object (ErrMalformed);
 //   - invalid UTF-8 and lone surrogates (\ud800 without its other half) in any string or key of the body, data included
 //     (ErrAmbiguous);
@@ -38,6 +43,9 @@ var (
 // Members that this package does not know, of the top-level object, meta and dead_letter, are kept for [Encode] and not
 // interpreted. They belong to the Envelope, Meta or DeadLetter in which they were found and go where its copies go.
 func Decode(body []byte) (Envelope, error) {
+	if err := checkSize(body); err != nil {
+		return Envelope{}, err
+	}
 	if err := checkSyntax(body); err != nil {
 		return Envelope{}, err
 	}
@@ -59,14 +67,23 @@ func Accepts(body []byte) bool {
 	return err == nil
 }
 
+func checkSize(body []byte) error {
+	if len(body) <= MaxSize {
+		return nil
+	}
+	return &Error{Kind: ErrMalformed, Detail: fmt.Sprintf(
+		"the body has %d bytes, and the limit is %d: store the payload elsewhere and send a reference", len(body), MaxSize)}
+}
+
 // checkSyntax leaves to encoding/json what it does well: syntax, trailing data, and a limit on the depth.
 func checkSyntax(body []byte) error {
 	var whole json.RawMessage
 	if err := json.Unmarshal(body, &whole); err != nil {
 		return &Error{
-			Kind:   ErrMalformed,
-			Detail: "the body is not one JSON value; it was cut off, or is not an envelope: look at what the producer sends",
-			Cause:  err,
+			Kind: ErrMalformed,
+			Detail: "the body is not one JSON value; it was cut off, is nested more than 10,000 levels deep, or is not an " +
+				"envelope: look at what the producer sends",
+			Cause: err,
 		}
 	}
 	return nil

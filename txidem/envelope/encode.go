@@ -17,6 +17,9 @@ import (
 // same id. It reads its output back to make sure of that. Like Decode, it does not check the formats and enumerations of
 // the schema.
 func Encode(e Envelope) ([]byte, error) {
+	if err := checkSize(e.Data); err != nil {
+		return nil, err
+	}
 	if err := checkStrings(e); err != nil {
 		return nil, err
 	}

@@ -9,7 +9,7 @@ import (
 // permanent: the same body is refused again at every redelivery.
 var (
 	// ErrMalformed is returned when the body is not one JSON object of the envelope's shape. Its syntax is broken, data
-	// follows it, it is nested too deeply for encoding/json, or a member has the wrong type or is out of range.
+	// follows it, it is too large or nested too deeply, or a member has the wrong type or is out of range.
 	ErrMalformed = errors.New("envelope: malformed")
 
 	// ErrAmbiguous is returned when readers of JSON would disagree on what the body says, so that two messages could become
