@@ -18,7 +18,7 @@ const (
 // beginning. It does after a serialization failure or deadlock (SQLSTATE 40001 and 40P01), of COMMIT or found in the chain
 // of the handler's error; after a connection that was lost before COMMIT was sent; after a COMMIT that was found not to have
 // taken place since the connection broke; and after a statement of the handler's that was prepared before its table was
-// altered (26000, 0A000), twice at most. The handler's other errors are never retried here. A server that is away, a dead
+// altered (26000, 0A000), twice at most. The handler's other errors are never retried here. An unavailable server, a standby, a dead
 // connection, and a conflict or a stale statement of the claim's own are met before the handler runs.
 //
 // The pauses are drawn from zero up to a limit: 20 ms at first, doubling up to a second where the handler ran, or to a

@@ -107,7 +107,7 @@ func (g *Guard) beginMany(ctx context.Context, t *transaction, messages []*messa
 		t.first.batch.Queue(sqlgen.Unbound)
 	}
 	limit := limitClaim(t.conn, g.claimTime()+time.Duration(len(messages))*claimTimeOfOne)
-	claimed, err := readClaimed(t.send(ctx), cleared, len(claims))
+	claimed, err := t.readClaimed(t.send(ctx), cleared, len(claims))
 	expired := limit.lift()
 	if err != nil {
 		t.rollback(ctx)
@@ -117,14 +117,14 @@ func (g *Guard) beginMany(ctx context.Context, t *transaction, messages []*messa
 }
 
 // readClaimed reads the answers to BEGIN, to what clears records, and to the claims behind it.
-func readClaimed(br pgx.BatchResults, before, claims int) (claimed []string, err error) {
+func (t *transaction) readClaimed(br pgx.BatchResults, before, claims int) (claimed []string, err error) {
 	for range before {
 		_, failed := br.Exec()
 		err = cmp.Or(err, failed)
 	}
 	for range claims {
 		var ids []string
-		err = cmp.Or(err, br.QueryRow().Scan(&ids, nil))
+		err = cmp.Or(err, br.QueryRow().Scan(&ids, nil, t.server.dest()))
 		claimed = append(claimed, ids...)
 	}
 	slices.Sort(claimed)

@@ -108,6 +108,12 @@ func (p *batchPart) attempt(ctx context.Context, r *run) attemptResult { return 
 
 func (p *batchPart) claimed() (string, []string) { return "", p.ids }
 
+func (p *batchPart) committed(server serverID) {
+	for _, at := range p.fresh {
+		p.messages[at].server = server
+	}
+}
+
 func (p *batchPart) handle(ctx context.Context, tx *handlertx.Tx) error {
 	for _, at := range p.fresh {
 		p.messages[at].ours = true

@@ -43,11 +43,29 @@ func (g *Guard) batch(ctx context.Context, ids []string, o options, fn batchHand
 	originals, copies := b.splitCopies(ctx, ids)
 	if len(originals) > 0 {
 		_ = b.work(ctx, originals, false) // is in the results
+		b.awaitReplication(ctx, originals)
 	}
 	for at, original := range copies {
 		b.results[at] = copied(b.results[original], ids[at])
 	}
 	return b.results
+}
+
+// awaitReplication fails the messages whose records are not replicated. One barrier covers all records of a server.
+func (b *batch) awaitReplication(ctx context.Context, at []int) {
+	results := map[serverID]error{}
+	for _, i := range at {
+		if b.results[i].Err != nil {
+			continue
+		}
+		server := b.messages[i].server
+		if _, done := results[server]; !done {
+			results[server] = b.g.awaitReplication(ctx, server)
+		}
+		if err := results[server]; err != nil {
+			b.settle(i, 0, err)
+		}
+	}
 }
 
 // splitCopies refuses the ids that cannot be stored, and tells the first message of each id from its copies.

@@ -28,14 +28,14 @@ func (g *Guard) begin(ctx context.Context, t *transaction, beginning *pgx.Batch,
 	t.first.begin(beginning)
 	t.first.clear(g.sql.Clear, g.clearing(m, g.wait))
 	t.first.queue(claim.One, own, m.id, g.consumer, g.wait, g.idle)
-	rows, err := t.open(ctx)
+	claimed, err := t.open(ctx)
 	expired := limit.lift()
 	if err != nil {
 		t.rollback(ctx)
 		return false, g.claimError(ctx, expired, m.id, err)
 	}
-	m.ours = m.ours || rows == 1
-	return rows == 1, nil
+	m.ours = m.ours || claimed
+	return claimed, nil
 }
 
 // beginUnguarded begins the transaction of messages without an id.
@@ -49,15 +49,26 @@ func (g *Guard) beginUnguarded(ctx context.Context, t *transaction) error {
 	return nil
 }
 
-// open sends BEGIN and the first statements of the transaction in one round trip, and returns the number of rows that the
-// last of them returned. After an error the transaction is to be rolled back.
-func (t *transaction) open(ctx context.Context) (rows int64, err error) {
+// open sends BEGIN and the first statements of the transaction in one round trip, and reports whether the last of them, a
+// claim or Mark, returned a row. After an error the transaction is to be rolled back.
+func (t *transaction) open(ctx context.Context) (claimed bool, err error) {
 	br := t.send(ctx)
-	for range t.first.batch.QueuedQueries {
-		tag, failed := br.Exec()
-		rows, err = tag.RowsAffected(), cmp.Or(err, failed)
+	for range t.first.batch.Len() - 1 {
+		_, failed := br.Exec()
+		err = cmp.Or(err, failed)
 	}
-	return rows, withReadOnly(t.conn.Conn(), cmp.Or(err, br.Close()))
+	claimed, failed := t.readClaim(br)
+	return claimed, withReadOnly(t.conn.Conn(), cmp.Or(err, failed, br.Close()))
+}
+
+// readClaim reads the result of a claim or Mark, and reports whether it has a row. A second row means synchronous
+// replication.
+func (t *transaction) readClaim(br pgx.BatchResults) (claimed bool, err error) {
+	tag, err := br.Exec()
+	if tag.RowsAffected() > 1 {
+		t.server = sqlgen.AnyServer
+	}
+	return tag.RowsAffected() > 0, err
 }
 
 // send sends the first batch of the transaction.

@@ -23,12 +23,17 @@ import (
 // begin a new transaction. Claim several messages in one transaction in the order of their ids: two transactions that claim
 // two ids in opposite order deadlock, and the server fails one of them.
 //
+// Under synchronous replication, commit after a Duplicate too, and ack only if the commit succeeds; see docs/replication.md.
+// If the transaction is on a standby, as after a failover, ClaimTx resets the Guard's pool.
+//
 // ClaimTx is safe for concurrent use, with a transaction for each caller.
 func (g *Guard) ClaimTx(ctx context.Context, tx pgx.Tx, id string, opts ...Option) (Outcome, error) {
 	if isNil(tx) {
 		return 0, errors.New("txidem: ClaimTx needs a transaction, got nil")
 	}
-	return g.join(ctx, id, opts, pgxRow(tx))
+	outcome, err := g.join(ctx, id, opts, pgxRow(tx))
+	g.resetIfOnStandby(tx, err)
+	return outcome, err
 }
 
 // SQLTx is what ClaimSQL needs of a transaction. *sql.Tx has it, and so have the transactions of sqlx, of ent's SQL driver
@@ -87,6 +92,9 @@ func (g *Guard) joinUnobserved(ctx context.Context, m *message, o *options, quer
 	}
 	for {
 		outcome, err := g.claimOnce(ctx, m, query)
+		if outcome == Duplicate {
+			return outcome, g.awaitJoined(ctx, m.server, query)
+		}
 		if !errors.Is(err, errClaimAgain) {
 			return outcome, lasting(m, err)
 		}
@@ -116,7 +124,7 @@ func (g *Guard) claimBy(ctx context.Context, m *message, query queryRow) (bool, 
 	defer cancel()
 	var n int64
 	var restored string
-	scan := func(row scanner) error { return row.Scan(&n, &restored) }
+	scan := func(row scanner) error { return row.Scan(&n, &restored, m.server.dest()) }
 	claim, own := g.claims(m)
 	var err error
 	if clearing := g.clearing(m, g.wait); clearing != nil {

@@ -47,6 +47,9 @@ type transaction struct {
 
 	// doubtful is set when the handler may have ended the transaction unseen and begun another: then COMMIT asks for it.
 	doubtful bool
+
+	// server is set under synchronous replication, and zero once the transaction's own COMMIT has waited for the standby.
+	server serverID
 }
 
 // commit ends the transaction. Its error says that nothing is stored, unless it is a *commitUnknownError.
@@ -68,13 +71,31 @@ func (r *run) commit(ctx context.Context, end func(context.Context) error, use h
 	return r.afterCommit(ctx, err, use)
 }
 
-// end sends COMMIT.
+// end sends COMMIT, in one message with whatever has to precede it.
 func (t *transaction) end(ctx context.Context) error {
+	var before string
 	if t.doubtful {
-		_, err := t.conn.Exec(ctx, sqlgen.GuardedCommit)
-		return err
+		before = sqlgen.AssertMark + "; "
 	}
-	return t.tx.Commit(ctx)
+	if t.server != 0 {
+		before += sqlgen.ShowWarnings + "; "
+		defer t.watch()()
+	}
+	if before == "" {
+		return t.tx.Commit(ctx)
+	}
+	_, err := t.conn.Exec(ctx, before+sqlgen.Commit)
+	return err
+}
+
+// watch watches the commit until stop is called. A wait for the standby that ran to its end saves the barrier.
+func (t *transaction) watch() (stop func()) {
+	w := watchCommit(t.conn.Conn().PgConn())
+	return func() {
+		if w.completed() {
+			t.server = 0
+		}
+	}
 }
 
 // judge says what the answer to COMMIT means. Its error says that nothing is stored, unless it is a *commitUnknownError.

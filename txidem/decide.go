@@ -92,6 +92,7 @@ var rules = []rule{
 	{"the table was locked", phaseOpen, is(ErrInFlight), finalLocked, nil},
 	{"forgetting ended in an unknown COMMIT", phaseOpen, is(ErrCommitUnknown), final, nil},
 	{"there was no partition for a message", phaseOpen, is(ErrNoPartition), finalHandler, nil},
+	{"the connection was to a standby", phaseOpen, onStandby, retryWhenBack, nil},
 	{"the claim met a conflict", phaseOpen, conflict, retrySoon, nil},
 	{"the claim met a dead connection", phaseOpen, func(f *failure) bool { return f.closed }, retrySoon, nil},
 	{"the server was away", phaseOpen, func(f *failure) bool { return serverAway(f.err) }, retryWhenBack, nil},

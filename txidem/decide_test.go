@@ -45,6 +45,7 @@ var examples = map[string]example{
 	"forgetting ended in an unknown COMMIT": {failure{phase: phaseOpen, err: errUnknown, closed: true}, final},
 	"the record had expired, or was gone":   {failure{phase: phaseOpen, err: errClaimAgain, closed: true}, claimAgain},
 	"there was no partition for a message":  {failure{phase: phaseOpen, err: ErrNoPartition}, finalHandler},
+	"the connection was to a standby":       {failure{phase: phaseOpen, err: standbyError{errors.New("read only")}}, retryWhenBack},
 	"the claim met a conflict": {
 		failure{phase: phaseOpen, err: pgError("ERROR", pgerr.Deadlock)}, retrySoon,
 	},

@@ -21,6 +21,9 @@ type mode interface {
 
 	// claimed returns the id that is claimed while the handler runs, or those of a batch, in ascending order.
 	claimed() (id string, ids []string)
+
+	// committed notes the server whose standbys still have to confirm the attempt's transaction.
+	committed(server serverID)
 }
 
 // run is one delivery on its way through its attempts.
@@ -135,7 +138,7 @@ func (r *run) transact(ctx context.Context, w work) attemptResult {
 	claim.end(outcome, err)
 	switch {
 	case err != nil:
-		return r.notOpened(opening, err, conn.Conn().IsClosed())
+		return r.notClaimed(opening, err)
 	case !opened:
 		return attemptResult{outcome: outcome}
 	}
@@ -161,6 +164,13 @@ func (r *run) notOpened(ctx context.Context, err error, closed bool) attemptResu
 		err = fmt.Errorf("%w: asking for it failed: %w", r.unknown, err)
 	}
 	return attemptResult{err: err, decision: d}
+}
+
+// notClaimed is notOpened for a failure on the attempt's connection.
+func (r *run) notClaimed(ctx context.Context, err error) attemptResult {
+	closed := r.tx.conn.Conn().IsClosed()
+	r.tx.rollback(ctx)
+	return r.notOpened(ctx, session{pgx: r.tx.conn}.discardIfReadOnly(ctx, err), closed)
 }
 
 // rolledBack is called with a new claim in hand. When a COMMIT was unknown, that claim proves that it did not take place,
@@ -236,13 +246,13 @@ func (r *run) handlerFailed(ctx context.Context, err error, use handlertx.Use, c
 
 // afterCommit judges the end of the transaction.
 func (r *run) afterCommit(ctx context.Context, err error, use handlertx.Use) attemptResult {
-	switch {
-	case err != nil:
+	if err != nil {
 		d, err := decide(failure{phase: phaseCommit, err: err, use: use, ctxErr: ctx.Err(), guarded: r.mode.guarded()})
 		return attemptResult{err: err, decision: d}
-	case r.mode.guarded():
-		return attemptResult{outcome: Processed}
-	default:
-		return attemptResult{outcome: Unguarded}
 	}
+	r.mode.committed(r.tx.server)
+	if r.mode.guarded() {
+		return attemptResult{outcome: Processed}
+	}
+	return attemptResult{outcome: Unguarded}
 }

@@ -5,6 +5,7 @@ import (
 	"database/sql"
 	"errors"
 	"reflect"
+	"sync/atomic"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
@@ -34,6 +35,9 @@ type Guard struct {
 
 	beginning pgx.Batch // BEGIN
 	claimed   claimed
+
+	scratchWrites []string
+	synchronous   atomic.Bool // the last pipeline found synchronous replication
 
 	// The parameters that every claim has, boxed once.
 	consumer any
@@ -76,6 +80,7 @@ func newGuard(cfg *Config) (*Guard, error) {
 		idle:     sqlgen.Timeout(c.IdleLimit),
 	}
 	g.cfg.TxOptions.BeginQuery = beginQuery(c.TxOptions)
+	g.scratchWrites = sqlgen.ScratchWrites(c.table(), c.Consumer)
 	g.beginning = beginningWith(g.cfg.TxOptions)
 	return g, nil
 }

@@ -8,8 +8,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/jackc/pgx/v5"
-
 	"github.com/txidem/txidem-go/internal/handlertx"
 )
 
@@ -40,8 +38,8 @@ type Lease struct {
 	mu    sync.Mutex
 	until time.Time // by the server's clock
 	ends  time.Time // by our own, and not later
-	over  bool      // it was confirmed or released
 
+	over    atomic.Bool  // it was confirmed or released
 	confirm atomic.Int32 // confirmNone and following
 }
 
@@ -53,7 +51,7 @@ const (
 )
 
 // Lease claims the message for d, from a second ([MinLease]) to a day ([MaxLease]). With Claimed the message is new: do its
-// work, and then Confirm. With Duplicate it was processed before, and with Unguarded it has no id: there is no lease. When
+// work, and then Complete. With Duplicate it was processed before, and with Unguarded it has no id: there is no lease. When
 // somebody else has the message, Lease returns ErrInFlight: at once for a lease, and after [Config.InFlightWait] for a
 // transaction. [WrapLease] does all of it.
 //
@@ -119,61 +117,6 @@ func (g *Guard) leasable(d time.Duration) error {
 	return g.extended("leases")
 }
 
-// claim makes the record. When the outcome of its COMMIT is unknown, it claims again, which waits for the transaction in
-// question; a lease with our token is then the one that this had made. Where the session's default is read only the claim is
-// refused: the lease could not be confirmed, when the work is done.
-func (l *Lease) claim(ctx context.Context, d time.Duration) (outcome Outcome, err error) {
-	grant := func(s session) error {
-		return s.commit(ctx, readCommitted, func(ask asker) (err error) {
-			outcome, err = l.grant(ctx, ask.row, d)
-			return err
-		})
-	}
-	err = l.g.withRetry(ctx, grant)
-	if errors.Is(err, ErrCommitUnknown) {
-		err = l.g.withRetry(ctx, grant)
-	}
-	return outcomeOf(outcome, err)
-}
-
-func (l *Lease) grant(ctx context.Context, query queryRow, d time.Duration) (Outcome, error) {
-	outcome, err := l.g.claimOnce(ctx, &l.m, query)
-	if errors.Is(err, ErrInFlight) && l.Token() != 0 && l.renew(ctx, query, l.g.leases.Extend, d, l.fence()) == nil {
-		return Claimed, nil
-	}
-	if err != nil || outcome != Claimed {
-		return outcome, err
-	}
-	return Claimed, l.renew(ctx, query, l.g.leases.Grant, d)
-}
-
-// renew runs a statement that sets the end, and notes what it returns. By our own clock the lease begins with the statement,
-// and not with the claim before it, which may have waited for longer than d.
-func (l *Lease) renew(ctx context.Context, query queryRow, sql string, d time.Duration, token ...any) error {
-	start := time.Now()
-	var granted, until int64
-	args := append(append(l.g.key(&l.m), token...), d.Seconds())
-	err := query(ctx, sql, args, func(row scanner) error { return row.Scan(&granted, &until) })
-	if err != nil {
-		return l.failed(ctx, "set the end of the lease", err)
-	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.token, l.until = granted, time.UnixMicro(until)
-	if ends := start.Add(d); ends.After(l.ends) {
-		l.ends = ends
-	}
-	return nil
-}
-
-// failed explains an error of a statement about the lease. When it has found no row the lease is gone.
-func (l *Lease) failed(ctx context.Context, doing string, err error) error {
-	if errors.Is(err, pgx.ErrNoRows) {
-		return l.g.keyed(ErrLeaseLost, l.m.id)
-	}
-	return l.g.explain(ctx, doing, err)
-}
-
 // none reports whether there is nothing that could end.
 func (l *Lease) none() bool { return l == nil || l.g == nil }
 
@@ -185,16 +128,17 @@ func (l *Lease) ID() string {
 	return l.m.id
 }
 
-// Token returns the fencing token. It is greater than that of every earlier lease of the message, also when its record was
-// removed meanwhile, for as long as the database lives: through restarts, pg_upgrade, and failovers to a standby that has
-// all that was committed. It may be lower after a failover that loses commits, as one to an asynchronous standby can, and
-// after a dump was loaded into another server. Whoever is given it can refuse one that is lower than the last he has seen,
-// and with it an owner who did not notice that his time was over. A lease's own is not 0.
+// Token returns the fencing token, which is never 0 for a granted lease. A resource that rejects a token lower than the last
+// one it saw for the message also rejects an owner whose lease has expired.
+//
+// The token is the server's clock in microseconds, or one more than the token of the lease it takes over if that is greater.
+// It therefore keeps growing through failovers, restores and upgrades. It can be lower than an earlier one only if that
+// record was removed, by Release or Forget for example, and the clock was then set back to before the earlier grant.
 func (l *Lease) Token() uint64 {
 	if l == nil {
 		return 0
 	}
-	return uint64(l.fence()) //nolint:gosec // a position in the log is not negative
+	return uint64(l.fence()) //nolint:gosec // tokens are positive
 }
 
 // fence is the token as the statements have it.
@@ -223,61 +167,33 @@ func (l *Lease) Extend(ctx context.Context, d time.Duration) error {
 	if err := l.g.leasable(d); err != nil {
 		return err
 	}
-	return l.g.withRetry(ctx, func(s session) error {
-		return l.renew(ctx, s.query, l.g.leases.Extend, d, l.fence())
-	})
+	return l.extend(ctx, l.g.leases.Extend, d)
 }
 
 // Confirm records the message as processed, which makes every other copy of it a duplicate. When the lease has ended it is
-// ErrLeaseLost, also when nobody has had the message since: the work may be done again. To confirm twice is no error.
+// ErrLeaseLost, also when nobody has had the message since: the work may be done again, which [Lease.Complete] avoids. To
+// confirm twice is no error.
 func (l *Lease) Confirm(ctx context.Context) error {
 	if l.none() {
 		return nil
 	}
-	l.confirm.CompareAndSwap(confirmNone, confirmSent)
-	err := l.end(ctx, "confirm the lease", l.g.leases.Confirm)
-	if err != nil {
-		l.confirm.CompareAndSwap(confirmSent, confirmNone)
-		return err
+	return l.finish(ctx, l.g.leases.Confirm)
+}
+
+// Complete is like Confirm, but also succeeds after the lease has expired, unless another delivery has taken the message over.
+// Prefer it to Confirm: finished work is then not repeated. It waits for a takeover that is in progress.
+func (l *Lease) Complete(ctx context.Context) error {
+	if l.none() {
+		return nil
 	}
-	l.confirm.Store(confirmDone)
-	return nil
+	return l.finish(ctx, l.g.leases.Complete)
 }
 
 // Release gives the message up without having processed it, so that the next delivery can have it at once. When the lease
 // has ended it is ErrLeaseLost. After Confirm, and a second time, it does nothing: it can be deferred.
 func (l *Lease) Release(ctx context.Context) error {
-	if l.none() || l.ended() {
+	if l.none() || l.over.Load() {
 		return nil
 	}
-	return l.end(ctx, "release the lease", l.g.leases.Release)
-}
-
-func (l *Lease) ended() bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.over
-}
-
-// end runs a statement that returns a row when it has ended the lease. Once an answer was lost, a lease that is gone was
-// released by that statement.
-func (l *Lease) end(ctx context.Context, doing, sql string) error {
-	unanswered := false
-	err := l.g.withRetry(ctx, func(s session) error {
-		err := s.query(ctx, sql, append(l.g.key(&l.m), l.fence()), func(row scanner) error { return row.Scan(new(int)) })
-		if errors.Is(err, pgx.ErrNoRows) && unanswered && sql == l.g.leases.Release {
-			return nil
-		}
-		unanswered = err != nil
-		if err != nil {
-			err = l.failed(ctx, doing, err)
-		}
-		return err
-	})
-	if err == nil {
-		l.mu.Lock()
-		defer l.mu.Unlock()
-		l.over = true
-	}
-	return err
+	return l.release(ctx)
 }

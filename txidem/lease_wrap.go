@@ -15,8 +15,8 @@ import (
 //
 // The effect happens at least once, and a second time only when the process ends, or loses the database, between the effect
 // and the confirmation. For that case give [Lease.ID] along as the idempotency key of whatever h calls, and [Lease.Token]
-// where it can be compared. When the lease is lost h's context ends, with ErrLeaseLost as its cause, and the delivery is an
-// error whatever h returns. The confirmation does not depend on ctx: h has succeeded.
+// where it can be compared. Neither the renewals nor the confirmation depend on ctx. If the lease expires, h's context ends
+// with ErrLeaseLost as its cause. If h succeeds anyway, the message is confirmed unless another delivery has taken it over.
 //
 // A message without an id runs with a nil *Lease. WrapLease panics when g, id or h is nil, d is out of bounds, an option
 // does not fit, or the Guard has [LayoutBabelQueue] or [Config.Former]. The result is safe for concurrent use if h is.
@@ -60,7 +60,12 @@ func (g *Guard) underLease(
 
 // run calls h while the lease is kept, and ends the lease.
 func (l *Lease) run(ctx context.Context, d time.Duration, e *delivery, h func(context.Context, *Lease) error) error {
-	defer l.giveUp(ctx) // after a failure, or a panic; does nothing after Confirm
+	defer l.giveUp(ctx)                   // after a failure, or a panic; does nothing after Confirm
+	if !time.Now().Before(l.deadline()) { // the grant's commit was slow, so another delivery may have the message by now
+		if err := l.extend(ctx, l.g.leases.Revive, d); err != nil {
+			return err
+		}
+	}
 	working, stop := l.keep(ctx, d)
 	defer stop()
 	holding := &held{Context: working, g: l.g, id: l.m.id, leased: true}
@@ -76,18 +81,18 @@ func (l *Lease) run(ctx context.Context, d time.Duration, e *delivery, h func(co
 	}
 }
 
-// settle confirms, whatever has become of ctx, for as long as the lease may last by the server's clock. When there is no
+// settle confirms, whatever has become of ctx, for the rest of the lease and endLimit more. When there is no
 // answer for a third of d, and then for twice as long each time, it asks again: the connection may have gone silent, and
 // another one may not. It does the same when the server is away for longer than [Config.Retry] waits for it.
 func (l *Lease) settle(ctx context.Context, d time.Duration) error {
-	ctx, cancel := context.WithDeadline(context.WithoutCancel(ctx), l.deadline().Add(endLimit))
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), max(time.Until(l.deadline()), 0)+endLimit)
 	defer cancel()
 	answered, err := l.confirmWithin(ctx, d/3)
 	for patience := 2 * d / 3; !answered && sleep(ctx, firstPause); patience = min(2*patience, MaxLease) {
 		answered, err = l.confirmWithin(ctx, patience)
 	}
-	if err == nil {
-		return nil
+	if err == nil || errors.Is(err, ErrNotReplicated) {
+		return err
 	}
 	if ctx.Err() != nil && !errors.Is(err, ErrLeaseLost) { // its time is over, and there was none left to ask in
 		err = fmt.Errorf("%w: %w", l.g.keyed(ErrLeaseLost, l.m.id), err)
@@ -99,7 +104,7 @@ func (l *Lease) settle(ctx context.Context, d time.Duration) error {
 func (l *Lease) confirmWithin(ctx context.Context, limit time.Duration) (answered bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	err = l.Confirm(ctx)
+	err = l.Complete(ctx)
 	return err == nil || ctx.Err() == nil && !serverAway(err), err
 }
 
@@ -117,39 +122,58 @@ func (l *Lease) deadline() time.Time {
 	return l.ends
 }
 
-// keep extends the lease until stop is called, and returns a context that ends with the lease. stop waits for an extension
-// that is under way.
+// keep extends the lease until stop is called, even after ctx ends, and returns a context that ends with the lease. stop
+// waits for an extension that is under way.
 func (l *Lease) keep(ctx context.Context, d time.Duration) (working context.Context, stop func()) {
 	working, cancel := context.WithCancelCause(ctx)
+	keeping, quit := context.WithCancel(context.WithoutCancel(ctx))
 	kept := make(chan struct{})
 	go func() {
 		defer close(kept)
-		cancel(l.extendWhile(working, d))
+		cancel(l.extendWhile(keeping, d))
+		l.reviveWhile(keeping, d)
 	}()
 	return working, func() {
 		cancel(context.Canceled)
+		quit()
 		<-kept
 	}
 }
 
 // extendWhile extends the lease when a third of it has passed, and tries again until it has ended. Without an answer it
 // waits for another third, so that a connection that has gone silent leaves time for another one.
-func (l *Lease) extendWhile(working context.Context, d time.Duration) error {
-	for sleep(working, max(time.Until(l.deadline())-2*d/3, d/30)) {
-		bounded, cancel := context.WithTimeout(working, min(time.Until(l.deadline()), d/3))
+func (l *Lease) extendWhile(keeping context.Context, d time.Duration) error {
+	for sleep(keeping, l.untilRenewal(d)) {
+		bounded, cancel := context.WithTimeout(keeping, min(time.Until(l.deadline()), d/3))
 		err := l.Extend(bounded, d)
 		cancel()
 		confirm, lost := l.confirm.Load(), errors.Is(err, ErrLeaseLost)
 		switch {
 		case confirm == confirmDone: // by the handler itself, which may have more to do: there is nothing left to extend
-			<-working.Done()
+			<-keeping.Done()
 		case lost && confirm == confirmNone:
 			return l.g.keyed(ErrLeaseLost, l.m.id)
 		case !time.Now().Before(l.deadline()):
 			return l.unextended(err)
 		}
 	}
-	return working.Err()
+	return keeping.Err()
+}
+
+// reviveWhile keeps duplicates away from a handler that runs on after its lease has expired, unless one has taken over.
+func (l *Lease) reviveWhile(keeping context.Context, d time.Duration) {
+	for sleep(keeping, l.untilRenewal(d)) && !l.over.Load() {
+		bounded, cancel := context.WithTimeout(keeping, d)
+		err := l.extend(bounded, l.g.leases.Revive, d)
+		cancel()
+		if errors.Is(err, ErrLeaseLost) {
+			return
+		}
+	}
+}
+
+func (l *Lease) untilRenewal(d time.Duration) time.Duration {
+	return max(time.Until(l.deadline())-2*d/3, d/30)
 }
 
 // unextended says why a lease has ended that nobody has taken away, be it that no connection was to be had.

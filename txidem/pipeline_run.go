@@ -16,9 +16,10 @@ import (
 
 // sentPipeline is a pipeline on the wire.
 type sentPipeline struct {
-	t       *transaction
-	br      pgx.BatchResults
-	opening int // statements up to the claim
+	t         *transaction
+	br        pgx.BatchResults
+	opening   int  // statements up to the claim
+	watchable bool // the server was asked to send its warnings
 }
 
 // send puts everything on the wire.
@@ -38,21 +39,26 @@ func (p *pipeline) send(ctx context.Context, t *transaction) sentPipeline {
 	b := &t.first.batch
 	opening := len(b.QueuedQueries)
 	b.QueuedQueries = append(b.QueuedQueries, p.queries...)
+	watchable := p.form != formCallbacks && p.g.synchronous.Load()
+	if watchable {
+		b.Queue(sqlgen.SelectShowWarnings)
+	}
 	if p.form == formBlock {
 		b.Queue(sqlgen.AssertMark)
 		b.Queue(sqlgen.Commit)
 	}
-	return sentPipeline{t: t, br: t.send(ctx), opening: opening}
+	return sentPipeline{t: t, br: t.send(ctx), opening: opening, watchable: watchable}
 }
 
 // claim reads the results up to that of the claim.
 func (s *sentPipeline) claim() error {
-	for range s.opening {
+	for range s.opening - 1 {
 		if _, err := s.br.Exec(); err != nil {
 			return err
 		}
 	}
-	return nil
+	_, err := s.t.readClaim(s.br)
+	return err
 }
 
 // close reads what is left. The statements of a failed claim are in order: pgx would drop all of them from its cache,
@@ -93,6 +99,7 @@ func (p *pipeline) attempt(ctx context.Context, r *run) attemptResult {
 		return res
 	}
 	claim.end(0, nil)
+	p.g.synchronous.Store(r.tx.server != 0)
 	p.ours = p.hasID
 	p.mayHaveRun(r)
 	if p.form == formCallbacks {
@@ -130,7 +137,7 @@ func (p *pipeline) claimFailed(ctx context.Context, r *run, s *sentPipeline, err
 		p.mayHaveRun(r) // and one of the statements may have hidden a COMMIT
 		return r.handlerFailed(ctx, err, handlertx.Use{Lost: err}, s.conn().IsClosed())
 	case p.form == formCallbacks || passedOver(err):
-		return r.notOpened(ctx, p.g.claimError(ctx, false, p.id, withReadOnly(s.conn(), err)), closed)
+		return r.notClaimed(ctx, p.g.claimError(ctx, false, p.id, withReadOnly(s.conn(), err)))
 	default:
 		return p.commitUnknown(ctx, r, s, err)
 	}
@@ -202,7 +209,15 @@ func (p *pipeline) arrived(ctx context.Context, r *run, s *sentPipeline) attempt
 		err = fmt.Errorf("txidem: statement %d of the pipeline: %w", i+1, err)
 		return r.handlerFailed(ctx, err, handlertx.Use{}, s.conn().IsClosed())
 	}
-	return r.afterCommit(ctx, s.t.judge(ctx, s.br.Close()), handlertx.Use{})
+	return r.afterCommit(ctx, s.t.judge(ctx, s.commit()), handlertx.Use{})
+}
+
+// commit reads the results that follow those of the handler's statements.
+func (s *sentPipeline) commit() error {
+	if s.watchable {
+		defer s.t.watch()()
+	}
+	return s.br.Close()
 }
 
 // last reports whether the result of a statement may be that of the commit too: the simple protocol commits an implicit

@@ -2,6 +2,7 @@ package txidem
 
 import (
 	"context"
+	"database/sql"
 	"errors"
 
 	"github.com/jackc/pgx/v5"
@@ -62,7 +63,7 @@ func Wrap[M any](
 // observed delivers one message, and tells the observer.
 func (r *run) observed(ctx context.Context, s *single, opts []Option) (Outcome, error) {
 	usable := s.g.pooled
-	if s.overSQL {
+	if s.db != nil {
 		usable = s.g.ready
 	}
 	if err := usable(); err != nil {
@@ -87,6 +88,9 @@ func (r *run) observed(ctx context.Context, s *single, opts []Option) (Outcome, 
 		} else {
 			res = r.deliver(ctx)
 		}
+		if res.err == nil {
+			res.err = s.awaitReplication(ctx)
+		}
 		r.event.TooOld = s.late
 		return outcomeOf(res.outcome, lasting(&s.message, res.err))
 	})
@@ -101,8 +105,8 @@ type single struct {
 	hasID bool
 	found bool // the outcome is that of a record which was there
 
-	mismatched bool // the record that was there has another fingerprint
-	overSQL    bool // it needs no pool of pgx
+	mismatched bool    // the record that was there has another fingerprint
+	db         *sql.DB // of RunSQL, which uses it instead of the Guard's pool
 }
 
 func (s *single) attempt(ctx context.Context, r *run) attemptResult { return r.transact(ctx, s) }
@@ -110,6 +114,8 @@ func (s *single) attempt(ctx context.Context, r *run) attemptResult { return r.t
 func (s *single) guarded() bool { return s.hasID }
 
 func (s *single) claimed() (string, []string) { return s.id, nil }
+
+func (s *single) committed(server serverID) { s.server = server }
 
 func (s *single) open(ctx context.Context, t *transaction, before history) (bool, Outcome, error) {
 	if !s.hasID {

@@ -25,6 +25,7 @@ type message struct {
 	leased   bool      // it is claimed for a lease
 	replayed bool      // it runs whether or not it was processed
 	missed   int       // claims that made no record, and found none
+	server   serverID  // where its record was last written or read
 	own      [2]any    // room for what claims returns
 }
 
@@ -112,6 +113,7 @@ type record struct {
 	expired time.Time // when the message was processed, if that is longer ago than the retention, or its lease ended; or zero
 	clock   int       // what the server's clock says of the message's time: sqlgen.TimeFits and following
 	other   bool      // it was made for a message with another fingerprint
+	server  serverID  // where it was read
 }
 
 // scanner is the one method that a row of pgx and one of database/sql share.
@@ -120,7 +122,7 @@ type scanner interface{ Scan(dest ...any) error }
 // scanRecord reads a row of a look. first is where the columns before those of a record go. Without a row there is none.
 func scanRecord(row scanner, first ...any) (r record, err error) {
 	var expired *int64
-	err = row.Scan(append(first, &r.state, &expired, &r.clock, &r.other)...)
+	err = row.Scan(append(first, &r.state, &expired, &r.clock, &r.other, r.server.dest())...)
 	if errors.Is(err, pgx.ErrNoRows) {
 		return record{}, nil
 	}
@@ -155,10 +157,11 @@ const maxMissed = 3
 var errClaimAgain = errors.New("txidem: the record changed while it was being claimed")
 
 // verdict turns what a claim without a row has found into its result. Whether a claimed-before message is a duplicate is
-// decided here and nowhere else. With errClaimAgain it has noted in m how to claim.
+// decided here and nowhere else. With errClaimAgain it has noted in m how to claim. An outcome may be reported only
+// after awaitReplication for m.server.
 func (g *Guard) verdict(found record, m *message, before history) (Outcome, error) {
 	cleared := m.stale // before the claim that made no record
-	m.stale = time.Time{}
+	m.stale, m.server = time.Time{}, found.server
 	switch {
 	case found.state == sqlgen.RecordHeld && !found.expired.IsZero():
 		return 0, g.giveWay(found, m, cleared)

@@ -40,7 +40,7 @@ func RunSQL(
 	case opts != nil && opts.ReadOnly:
 		return 0, handlertx.Misuse("txidem: RunSQL: the transaction is to be read only, and the claim is a write")
 	}
-	s := &overSQL{single: single{g: g, message: message{id: id}, overSQL: true}, db: db, opts: opts, fn: fn}
+	s := &overSQL{single: single{g: g, message: message{id: id}, db: db}, opts: opts, fn: fn}
 	r := run{mode: s}
 	return r.observed(ctx, &s.single, options)
 }
@@ -48,7 +48,6 @@ func RunSQL(
 // overSQL is the mode of one message in a transaction of database/sql.
 type overSQL struct {
 	single
-	db   *sql.DB
 	opts *sql.TxOptions
 	fn   func(ctx context.Context, tx *sql.Tx) error
 }
@@ -67,11 +66,11 @@ func (t *sqlTx) within(ctx context.Context, fn func() error) error {
 	return fn()
 }
 
-func (s *overSQL) begin(ctx context.Context) (*sqlTx, error) {
+func (s *overSQL) begin(ctx context.Context, conn *sql.Conn) (*sqlTx, error) {
 	lasting, end := context.WithCancel(context.WithoutCancel(ctx))
 	t := &sqlTx{end: end}
 	err := t.within(ctx, func() (err error) {
-		t.Tx, err = s.db.BeginTx(lasting, s.opts)
+		t.Tx, err = conn.BeginTx(lasting, s.opts)
 		return err
 	})
 	if err != nil {
@@ -97,10 +96,17 @@ func (s *overSQL) attempt(ctx context.Context, r *run) attemptResult {
 	opening := r.opening(ctx)
 	claiming, claim := r.event.begin(opening, StepClaim, &r.event.Claim)
 	defer claim.unfinished()
-	tx, err := s.begin(opening) // COMMIT has the values of this context too
+	conn, err := s.db.Conn(opening)
 	if err != nil {
+		err = withContext(opening, "take a connection from the pool", err)
 		claim.end(0, err)
 		return r.notOpened(opening, err, brokenSQL(err))
+	}
+	defer conn.Close()                //nolint:errcheck // gives it back
+	tx, err := s.begin(opening, conn) // COMMIT has the values of this context too
+	if err != nil {
+		claim.end(0, err)
+		return r.notOpened(opening, session{sql: conn}.discardIfReadOnly(opening, err), brokenSQL(err))
 	}
 	defer tx.rollback() //nolint:errcheck // for a panic; does nothing after the end
 	opened, outcome, err := s.claim(claiming, tx.Tx, r.history())
@@ -108,7 +114,7 @@ func (s *overSQL) attempt(ctx context.Context, r *run) attemptResult {
 	if !opened {
 		lost := tx.rollback()
 		if err != nil {
-			return r.notOpened(opening, err, lost != nil)
+			return r.notOpened(opening, session{sql: conn}.discardIfReadOnly(opening, err), lost != nil)
 		}
 		return attemptResult{outcome: outcome}
 	}
@@ -118,21 +124,26 @@ func (s *overSQL) attempt(ctx context.Context, r *run) attemptResult {
 	return s.underClaim(ctx, r, tx)
 }
 
+// committed keeps the server that the claim returned: database/sql hides the warnings of COMMIT.
+func (s *overSQL) committed(serverID) {}
+
 // claim claims the message, or marks the transaction of one without an id.
 func (s *overSQL) claim(ctx context.Context, tx *sql.Tx, before history) (opened bool, outcome Outcome, err error) {
 	bounded, cancel := context.WithTimeout(ctx, s.g.claimTime())
 	defer cancel()
-	query, ignore := sqlRow(tx), func(row scanner) error { return row.Scan(new(string)) }
+	query, scan := sqlRow(tx), func(row scanner) error { return row.Scan(new(string), s.server.dest()) }
 	if !s.hasID {
-		err := query(bounded, s.g.sql.Mark, []any{s.g.idle}, scanNothing)
+		err := query(bounded, s.g.sql.Mark, []any{s.g.idle}, scan)
 		return err == nil, 0, err
 	}
 	if clearing := s.g.clearing(&s.message, s.g.wait); clearing != nil {
-		err = query(bounded, s.g.sql.Clear, clearing, scanNothing)
+		err = query(bounded, s.g.sql.Clear, clearing, func(row scanner) error {
+			return row.Scan(new(int64), new(string), new(int64))
+		})
 	}
 	claim, own := s.g.claims(&s.message)
 	if err == nil {
-		err = query(bounded, claim.One, append([]any{s.id, s.g.consumer, s.g.wait, s.g.idle}, own...), ignore)
+		err = query(bounded, claim.One, append([]any{s.id, s.g.consumer, s.g.wait, s.g.idle}, own...), scan)
 	}
 	if err == nil {
 		s.ours = true

@@ -36,11 +36,14 @@ func (g *Guard) Seen(ctx context.Context, id string) (bool, error) {
 	if err != nil || found.state == sqlgen.RecordNone {
 		return false, cmp.Or(err, g.outOfTime(found, &m))
 	}
-	outcome, err := g.verdict(found, &m, history{})
+	_, err = g.verdict(found, &m, history{})
 	if errors.Is(err, errClaimAgain) {
 		return false, nil // it has expired
 	}
-	return outcome == Duplicate, err
+	if err == nil {
+		err = g.awaitReplication(ctx, m.server)
+	}
+	return err == nil, err
 }
 
 // Remember records the message as processed, also when it is recorded already. It waits for a transaction that has claimed
@@ -54,16 +57,20 @@ func (g *Guard) Remember(ctx context.Context, id string) error {
 		return err
 	}
 	if confirmed, err := g.confirm(ctx, id); err != nil || confirmed {
-		return err
+		return g.interruptedWrite(ctx, err)
 	}
 	m, err := g.untimed(id)
 	if err != nil {
 		return err
 	}
-	return g.withRetry(ctx, func(s session) error {
+	err = g.withRetry(ctx, func(s session) error {
 		_, err := g.claimOnce(ctx, m, s.query)
 		return err
 	})
+	if err != nil {
+		return g.interruptedWrite(ctx, err)
+	}
+	return g.awaitReplication(ctx, m.server)
 }
 
 // untimed is a message that was processed, so that it does not matter whether it is too old.
@@ -166,7 +173,8 @@ const rememberLimit = 5 * time.Second
 // copies of a message are in flight at once, h runs again; give the id to whatever h calls, as its idempotency key.
 //
 // An error of Seen is returned, and h is not called: running blind could double the effect. An error of Remember is not
-// returned, since the work is done and a redelivery would do it again: an observer is told. Remember is tried
+// returned, since the work is done and a redelivery would do it again: an observer receives it. The exception is
+// [ErrNotReplicated], after which a redelivery finds the record unless a failover has lost it. Remember is tried
 // even when ctx ended while h was running. A message without an id runs. When h panics nothing is remembered.
 //
 // WrapSeen panics when s, id or h is nil, or an option is about the time of messages: a Guard has that from
@@ -236,6 +244,9 @@ func (s seenSet) run(ctx context.Context, id string, h func(context.Context) err
 		return 0, err
 	}
 	e.RememberErr = s.remember(ctx, id)
+	if errors.Is(e.RememberErr, ErrNotReplicated) {
+		return 0, e.RememberErr
+	}
 	return Processed, nil
 }
 

@@ -25,12 +25,46 @@ func (s session) query(ctx context.Context, query string, args []any, scan func(
 	return pgxRow(s.pgx)(ctx, query, args, scan)
 }
 
+// exec runs statements without parameters, as one message.
+func (s session) exec(ctx context.Context, statements string) (err error) {
+	if s.sql != nil {
+		_, err = s.sql.ExecContext(ctx, statements)
+	} else {
+		_, err = s.pgx.Exec(ctx, statements)
+	}
+	return err
+}
+
+// asPgx calls fn with the pgx connection of the session. It reports false if the driver is not pgx.
+func (s session) asPgx(fn func(*pgx.Conn)) (called bool) {
+	if s.sql == nil {
+		fn(s.pgx.Conn())
+		return true
+	}
+	_ = s.sql.Raw(func(driverConn any) error { // fails on a closed connection
+		if conn, ok := driverConn.(interface{ Conn() *pgx.Conn }); ok {
+			fn(conn.Conn())
+			called = true
+		}
+		return nil
+	})
+	return called
+}
+
+// lender lends a session to fn, and reports whether the connection has broken.
+type lender func(ctx context.Context, fn func(s session) error) (closed bool, err error)
+
 // withRetry lends a session to fn, and again after a failure that a new connection or transaction can mend, within the
 // time of [Config.Retry]. fn can be repeated without harm, or its error is ErrCommitUnknown.
 func (g *Guard) withRetry(ctx context.Context, fn func(s session) error) error {
+	return g.retrying(ctx, g.withSession, fn)
+}
+
+// retrying is withRetry for the sessions of any pool.
+func (g *Guard) retrying(ctx context.Context, lend lender, fn func(s session) error) error {
 	b := g.newBudget()
 	for {
-		closed, err := g.withSession(ctx, fn)
+		closed, err := lend(ctx, fn)
 		if err == nil {
 			return nil
 		}
@@ -41,30 +75,35 @@ func (g *Guard) withRetry(ctx context.Context, fn func(s session) error) error {
 	}
 }
 
-// withSession lends a session to fn, and reports whether the connection has broken.
+// withSession is the lender of the Guard's pool.
 func (g *Guard) withSession(ctx context.Context, fn func(s session) error) (closed bool, err error) {
 	if g.sqlDB != nil {
-		return g.withSQL(ctx, fn)
+		return lendSQL(g.sqlDB)(ctx, fn)
 	}
 	conn, err := g.acquire(ctx)
 	if err != nil {
 		return false, err
 	}
 	defer conn.Release()
-	err = fn(session{pgx: conn})
-	return conn.Conn().IsClosed(), err
+	s := session{pgx: conn}
+	err = fn(s)
+	closed = conn.Conn().IsClosed()
+	return closed, s.discardIfReadOnly(ctx, err)
 }
 
-// withSQL lends a connection of database/sql to fn.
-func (g *Guard) withSQL(ctx context.Context, fn func(s session) error) (closed bool, err error) {
-	conn, err := g.sqlDB.Conn(ctx)
-	if err != nil {
-		return false, withContext(ctx, "take a connection from the pool", err)
+// lendSQL returns the lender of a database/sql pool.
+func lendSQL(db *sql.DB) lender {
+	return func(ctx context.Context, fn func(s session) error) (closed bool, err error) {
+		conn, err := db.Conn(ctx)
+		if err != nil {
+			return false, withContext(ctx, "take a connection from the pool", err)
+		}
+		defer conn.Close() //nolint:errcheck // gives it back
+		s := session{sql: conn}
+		err = fn(s)
+		closed = err != nil && ctx.Err() == nil && conn.PingContext(ctx) != nil
+		return closed, s.discardIfReadOnly(ctx, err)
 	}
-	defer conn.Close() //nolint:errcheck // gives it back
-	err = fn(session{sql: conn})
-	closed = err != nil && ctx.Err() == nil && conn.PingContext(ctx) != nil
-	return closed, err
 }
 
 // asker asks in a transaction.

@@ -33,7 +33,8 @@ func TestReadOnly(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			for door, err := range claimsIn(t, fixture.NewGuard(t, c.pool, &txidem.Config{Consumer: fixture.Consumer}), c.pool, c.asked) {
+			cfg := &txidem.Config{Consumer: fixture.Consumer, Retry: txidem.RetryPolicy{MaxTime: 100 * time.Millisecond}}
+			for door, err := range claimsIn(t, fixture.NewGuard(t, c.pool, cfg), c.pool, c.asked) {
 				if c.joining && door != "ClaimTx" && door != "ClaimSQL" {
 					require.NoError(t, err, door)
 					continue

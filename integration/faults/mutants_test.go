@@ -42,9 +42,9 @@ var mutants = []mutant{
 		name: "claim outside the transaction",
 		edits: []edit{{
 			"txidem/claim.go",
-			"\tt.first.queue(claim.One, own, m.id, g.consumer, g.wait, g.idle)\n\trows, err := t.open(ctx)\n",
+			"\tt.first.queue(claim.One, own, m.id, g.consumer, g.wait, g.idle)\n\tclaimed, err := t.open(ctx)\n",
 			`	tag, err := t.conn.Exec(ctx, claim.One, m.id, g.consumer, g.wait, g.idle)
-	rows := tag.RowsAffected()
+	claimed := tag.RowsAffected() > 0
 	if err == nil {
 		t.first.queue(g.sql.Mark, nil, g.idle)
 		_, err = t.open(ctx)
@@ -89,8 +89,8 @@ var mutants = []mutant{
 		name: "a token that does not grow",
 		edits: []edit{{
 			"internal/sqlgen/lease.go",
-			"lease_token = (pg_current_wal_insert_lsn() - '0/0'::pg_lsn)::bigint",
-			"lease_token = 1",
+			"lease_token = greatest({clock}, {last}::bigint + 1)",
+			"lease_token = least(1, {last}::bigint + 1)",
 		}},
 		cells:     "TestMatrix/^Lease$/^leased$/^one_statement$/^drop",
 		complaint: "a broken promise",

@@ -432,7 +432,7 @@ func TestWrapLeaseWithoutAConnection(t *testing.T) {
 	require.ErrorContains(t, err, "take a connection from the pool")
 }
 
-// A handler that has gone on for long after the end of its lease is told the same as one that has not.
+// A handler that has gone on for long after the end of its lease is confirmed, since nobody took the message over.
 func TestWrapLeaseIsLongOver(t *testing.T) {
 	t.Parallel()
 	w := fixture.New(t)
@@ -443,7 +443,8 @@ func TestWrapLeaseIsLongOver(t *testing.T) {
 		waitPast(w, end.Add(6*time.Second)) // the five seconds of grace for confirming are over
 		return nil
 	})(t.Context(), "m")
-	require.ErrorIs(t, err, txidem.ErrLeaseLost)
+	require.NoError(t, err)
+	w.RequireOutcome(txidem.Duplicate, "m", w.OK)
 }
 
 // The observer is told of a message that is leased although it is too old.

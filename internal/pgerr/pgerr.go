@@ -21,6 +21,7 @@ const (
 	UndefinedTable      = "42P01"
 	InsufficientRight   = "42501"
 	UndefinedColumn     = "42703"
+	UndefinedFunction   = "42883"
 	NoSuchKey           = "42P10" // of ON CONFLICT
 	CheckViolation      = "23514" // "no partition of relation found for row" is one
 	WrongType           = "42804" // a column has another type than the prepared statement was made for
@@ -115,6 +116,12 @@ func refusedForNow(state string) bool {
 	default:
 		return state != UnknownDatabase
 	}
+}
+
+// Unavailable reports whether the server lacks a function or view, or the role may not use it.
+func Unavailable(err error) bool {
+	state := State(err)
+	return state == InsufficientRight || state == UndefinedFunction || state == FeatureNotSupported
 }
 
 // Fatal reports whether the server ended the session with the error.

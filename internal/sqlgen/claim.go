@@ -57,15 +57,19 @@ const (
 // The final SELECTs. claimedOrFail makes an error of a claim without a row: its text is cast when the row is computed, not
 // when the statement is planned, since the CASE depends on a count.
 const (
-	claimed = `SELECT ` + restore + ` FROM claim, bounded`
+	claimed = `SELECT ` + restore + `,
+  {server rows} FROM claim, bounded`
 
 	claimedOrFail = `SELECT (CASE WHEN claimed.n = 1 THEN '1' ELSE '` + NotClaimedText + `' END)::int,
-  ` + restore + countedClaim
+  ` + restore + `,
+  {server rows}` + countedClaim
 
-	claimedMany = `SELECT claimed.ids, ` + restore + `
+	claimedMany = `SELECT claimed.ids, ` + restore + `,
+  {server}
 FROM (SELECT array_agg(message_id) AS ids FROM claim) AS claimed, bounded`
 
-	counted = `SELECT claimed.n, ` + restore + countedClaim
+	counted = `SELECT claimed.n, ` + restore + `,
+  {server}` + countedClaim
 
 	restore      = `set_config('lock_timeout', bounded.lock_timeout, true)`
 	countedClaim = `

@@ -13,6 +13,7 @@ func (t Table) columns(text string) string {
 	places = append(places, t.fingerprintColumn()...)
 	places = append(places, t.beforeIt()...)
 	places = append(places, t.onServers()...)
+	places = append(places, t.serverColumns()...)
 	r := strings.NewReplacer(append(places, "{processing}", t.processing(), "{expired}", t.expired())...)
 	return r.Replace(r.Replace(text)) // what is filled in has places of its own
 }

@@ -48,20 +48,3 @@ const (
 	Bound     = "SET LOCAL lock_timeout TO '%s'"
 	Unbound   = "SET LOCAL lock_timeout TO DEFAULT"
 )
-
-// grantFrom is grant with a token of the coordinator's log: that of a worker would begin anew when the shard moves to
-// another one. txid_current has something written there when the transaction commits, so that the next token is greater.
-const grantFrom = `WITH granted AS MATERIALIZED (
-  SELECT (pg_current_wal_insert_lsn() - '0/0'::pg_lsn)::bigint AS token, txid_current(),
-    clock_timestamp() + make_interval(secs => {last}::float8) AS ends
-)
-UPDATE {table} SET lease_token = granted.token, lease_until = granted.ends FROM granted
-WHERE message_id = $1::text AND consumer = $2::text AND processed_at IS NULL
-RETURNING lease_token, {lease end}`
-
-func (t Table) grant() string {
-	if t.Distributed {
-		return grantFrom
-	}
-	return grant
-}

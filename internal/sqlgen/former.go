@@ -57,17 +57,17 @@ const mostAlive = `state = 0, place = 2 AND state = 3, expired IS NOT NULL, expi
 
 // The forms of statements about both tables. The looks return a record that has not expired where there is one.
 const (
-	oneOfBoth = `SELECT state, expired, clock, other FROM (
+	oneOfBoth = `SELECT state, expired, clock, other, server FROM (
 SELECT 1, own.* FROM ({own}) AS own
 UNION ALL
 SELECT 2, before.* FROM ({before}) AS before
-) AS found (place, state, expired, clock, other) ORDER BY ` + mostAlive + ` LIMIT 1`
+) AS found (place, state, expired, clock, other, server) ORDER BY ` + mostAlive + ` LIMIT 1`
 
-	manyOfBoth = `SELECT DISTINCT ON (id) id, state, expired, clock, other FROM (
+	manyOfBoth = `SELECT DISTINCT ON (id) id, state, expired, clock, other, server FROM (
 SELECT 1, own.* FROM ({own}) AS own
 UNION ALL
 SELECT 2, before.* FROM ({before}) AS before
-) AS found (place, id, state, expired, clock, other) ORDER BY id, ` + mostAlive
+) AS found (place, id, state, expired, clock, other, server) ORDER BY id, ` + mostAlive
 
 	latestOfBoth = `SELECT processed FROM (
 {own}

@@ -1,58 +1,74 @@
 package sqlgen
 
+import "strings"
+
 // Leases are the statements about a lease that somebody has: a record without a processed_at, made by a claim of a Table
 // that is Held. Parameters of each: message id, consumer, and the token of the lease.
 type Leases struct {
-	// Grant gives the claimed record its token and its end, in the transaction of the claim. In place of the token it has
-	// the duration in seconds. It returns both, the end in microseconds since 1970.
+	// Token returns the token of the message's record, or 0. It has no token parameter.
+	Token string
+
+	// Grant gives the claimed record its token and its end, in the transaction of the claim. The token parameter is the one
+	// to exceed, and one more parameter is the duration in seconds. It returns the token, the end in microseconds since 1970,
+	// and the server's id under synchronous replication.
 	Grant string
 
 	// Extend moves the end. One more parameter, its last: the duration in seconds from now on. It returns what Grant does,
 	// or no row when the lease has ended.
 	Extend string
 
-	// Confirm makes it the record of a processed message. It returns a row, also when it is that already, and none when the
-	// lease has ended.
+	// Confirm makes it the record of a processed message. It returns the server's id, also when it is that already, and no
+	// row when the lease has ended.
 	Confirm string
 
-	// Release removes it. It returns a row when it did, and none when the lease has ended.
+	// Revive and Complete are Extend and Confirm for a lease that may have expired, as long as nobody has taken it over.
+	Revive, Complete string
+
+	// Release removes it. It returns a row when it did, and none when the lease has ended or its token is ahead of the clock.
 	Release string
+
+	// Expire is Release for the latter case. It keeps the record, so that the next token can exceed this one.
+	Expire string
 }
 
 // NewLeases renders the statements for a table.
 func NewLeases(t Table) Leases {
+	render := func(text string) string {
+		return t.render(strings.ReplaceAll(text, "{clock}", micros("{now}")), 3, false)
+	}
 	return Leases{
-		Grant:   t.render(t.grant(), 3, false),
-		Extend:  t.render(extend, 3, false),
-		Confirm: t.render(confirm, 3, false),
-		Release: t.render(release, 3, false),
+		Token:    render(`SELECT coalesce(max(lease_token), 0) FROM {table}` + ofMessage),
+		Grant:    render(grant + returningTerm),
+		Extend:   render(extend + " AND " + unexpired + returningTerm),
+		Revive:   render(extend + returningTerm),
+		Confirm:  render(confirm + " AND (processed_at IS NOT NULL OR " + unexpired + ")" + returningServer),
+		Complete: render(confirm + returningServer),
+		Release:  render(`DELETE FROM {table}` + whileHeld + " AND lease_token < {clock} RETURNING 0"),
+		Expire:   render(`UPDATE {table} SET lease_until = {now}` + whileHeld + " RETURNING 0"),
 	}
 }
 
-// A token is a position in the write-ahead log. It is read when the record is there, so that it is behind whatever an
-// earlier owner of the key has written: a waiting INSERT may have read its own before. It needs no memory, and so it grows
-// past a record that was removed; restarts and pg_upgrade go on from where the log was, and a promoted standby from where
-// its own was.
-const grant = `UPDATE {table} SET lease_token = (pg_current_wal_insert_lsn() - '0/0'::pg_lsn)::bigint,
-  lease_until = clock_timestamp() + make_interval(secs => {last}::float8)
-WHERE message_id = $1::text AND consumer = $2::text{and time} AND processed_at IS NULL
-RETURNING lease_token, {lease end}`
-
-// The clock of these is read for each row. A lease that has ended is not waited for: whoever takes the message over may
-// have locked it for long.
 const (
-	extend = `UPDATE {table} SET lease_until = greatest(lease_until, {now} + make_interval(secs => {behind last}::float8))
-WHERE message_id = $1::text AND consumer = $2::text{and time} AND lease_token = {last}::bigint
-  AND processed_at IS NULL AND lease_until > {now}
-RETURNING lease_token, {lease end}`
+	ofMessage = "\nWHERE message_id = $1::text AND consumer = $2::text{and time}"
+	ofOwner   = ofMessage + " AND lease_token = {last}::bigint"
+	whileHeld = ofOwner + " AND processed_at IS NULL AND " + unexpired
 
-	confirm = `UPDATE {table} SET processed_at = least(processed_at, {now}), lease_until = NULL
-WHERE message_id = $1::text AND consumer = $2::text{and time} AND lease_token = {last}::bigint
-  AND (processed_at IS NOT NULL OR lease_until > {now})
-RETURNING 1`
+	// unexpired also keeps a statement from waiting for the row of an expired lease, which a new owner may lock for long.
+	unexpired = "lease_until > {now}"
 
-	release = `DELETE FROM {table}
-WHERE message_id = $1::text AND consumer = $2::text{and time} AND lease_token = {last}::bigint
-  AND processed_at IS NULL AND lease_until > {now}
-RETURNING 1`
+	returningTerm   = "\nRETURNING lease_token, {lease end}, {server returned}"
+	returningServer = "\nRETURNING {server returned}"
+)
+
+// A token is the server's clock in microseconds, read once the claim holds the key. Unlike a WAL position or a sequence, the
+// clock survives every kind of restore and upgrade, and needs no row. It is above the WAL positions that earlier releases
+// issued, and below 2^53 until the year 2255, so it is exact in JSON and Lua.
+const grant = `UPDATE {table} SET lease_token = greatest({clock}, {last}::bigint + 1),
+  lease_until = {now} + make_interval(secs => {behind last}::float8)` + ofMessage + " AND processed_at IS NULL"
+
+const (
+	extend = `UPDATE {table} SET lease_until = greatest(lease_until, {now} + make_interval(secs => {behind last}::float8))` +
+		ofOwner + " AND processed_at IS NULL"
+
+	confirm = `UPDATE {table} SET processed_at = least(processed_at, {now}), lease_until = NULL` + ofOwner
 )

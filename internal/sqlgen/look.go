@@ -5,26 +5,26 @@ import "strings"
 // The looks at records, and their removal.
 const (
 	lookOne = `SELECT ` + found + `,
-  0, {other}
+  0, {other}, {server read}
 FROM {table} AS record WHERE message_id = $1::text{and consumer}{and time}`
 
 	lookOneTimed = `SELECT ` + found + `,
-  ` + clock + `, {other}
+  ` + clock + `, {other}, {server read}
 FROM (SELECT {made}::timestamptz AS made) AS given
 LEFT JOIN {table} AS record ON message_id = $1::text{and consumer}{and each time}`
 
 	lookMany = `SELECT message_id, ` + found + `,
-  0, {any other}
+  0, {any other}, {server read}
 FROM {table} AS record WHERE {among}{and consumer}`
 
 	// lookManyTimed returns a row without a record for every message: a distributed engine takes no LEFT JOIN of a list with
 	// its table.
 	lookManyTimed = `SELECT given.id, 0, NULL::bigint,
-  ` + clock + `, false
+  ` + clock + `, false, 0
 FROM {given}
 UNION ALL
 SELECT given.id, ` + found + `,
-  ` + clock + `, {any other}
+  ` + clock + `, {any other}, {server read}
 FROM {given} JOIN {table} AS record ON message_id = given.id{and consumer}{and all times}`
 
 	processedAt = `SELECT ` + processedMicros + `

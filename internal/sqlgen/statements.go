@@ -39,7 +39,9 @@ type Table struct {
 	Held bool
 }
 
-// Statements are the statements for one table. They are rendered once, when a Guard is made.
+// Statements are the statements for one table. They are rendered once, when a Guard is made. The rows of claims, lookups,
+// Clear and Mark end with one more column: the server's id under synchronous replication, otherwise 0. Mark,
+// Claims.One and Claims.Pipeline then return a second row.
 type Statements struct {
 	// Claim inserts the record of a message that has none.
 	Claim Claims
@@ -140,7 +142,7 @@ func New(t Table) Statements {
 		LookTimed: Looks{
 			One: t.render(t.orBefore(lookOneTimed, oneOfBoth), 3, true), Many: t.render(t.orBefore(lookManyTimed, manyOfBoth), 3, true),
 		},
-		Mark:       mark,
+		Mark:       t.columns(mark),
 		Delete:     t.render(t.orBefore(deleteOne, deletedOfBoth), 3, false),
 		Processed:  t.render(t.orBefore(processedAt, latestOfBoth), 3, false),
 		DeleteMany: t.render(t.orBefore(deleteMany, allOfBoth), 3, false),

@@ -7,9 +7,6 @@ import "strings"
 const (
 	Commit   = "commit /* txidem */"
 	Rollback = "rollback /* txidem */"
-
-	// GuardedCommit is Commit for a transaction that may not be the one that a claim or Mark began. It is one message.
-	GuardedCommit = AssertMark + "; " + Commit
 )
 
 // Begin renders the beginning of a transaction with the modes that follow BEGIN. Empty ones are left out.
@@ -45,5 +42,5 @@ const setIdle = `set_config('idle_in_transaction_session_timeout',
 // setsMark is both, in a claim, and mark in a statement of its own.
 var (
 	setsMark = ",\n    " + setMark + ",\n    " + strings.ReplaceAll(setIdle, "{idle}", "$4::text")
-	mark     = "SELECT " + setMark + ",\n  " + strings.ReplaceAll(setIdle, "{idle}", "$1::text")
+	mark     = "SELECT " + setMark + " ||\n  " + strings.ReplaceAll(setIdle, "{idle}", "$1::text") + ",\n  {server rows}"
 )

@@ -13,7 +13,10 @@ claim AS (
   ON CONFLICT (message_id, consumer) DO NOTHING
   RETURNING 1
 )
-SELECT set_config('lock_timeout', bounded.lock_timeout, true) FROM claim, bounded;
+SELECT set_config('lock_timeout', bounded.lock_timeout, true),
+  unnest(CASE WHEN current_setting('synchronous_standby_names', true) <> ''
+    AND current_setting('synchronous_commit') NOT IN ('off', 'local')
+    THEN ARRAY[(date_part('epoch', pg_postmaster_start_time()) * 1e6)::int8, 0] ELSE ARRAY[0] END) FROM claim, bounded;
 
 -- Claim.Pipeline
 WITH bounded AS MATERIALIZED (
@@ -31,7 +34,10 @@ claim AS (
   RETURNING 1
 )
 SELECT (CASE WHEN claimed.n = 1 THEN '1' ELSE 'txidem: not claimed, a duplicate most likely' END)::int,
-  set_config('lock_timeout', bounded.lock_timeout, true)
+  set_config('lock_timeout', bounded.lock_timeout, true),
+  unnest(CASE WHEN current_setting('synchronous_standby_names', true) <> ''
+    AND current_setting('synchronous_commit') NOT IN ('off', 'local')
+    THEN ARRAY[(date_part('epoch', pg_postmaster_start_time()) * 1e6)::int8, 0] ELSE ARRAY[0] END)
 FROM (SELECT count(*) AS n FROM claim) AS claimed, bounded;
 
 -- Claim.Many
@@ -49,7 +55,10 @@ claim AS (
   ON CONFLICT (message_id, consumer) DO NOTHING
   RETURNING message_id
 )
-SELECT claimed.ids, set_config('lock_timeout', bounded.lock_timeout, true)
+SELECT claimed.ids, set_config('lock_timeout', bounded.lock_timeout, true),
+  CASE WHEN current_setting('synchronous_standby_names', true) <> ''
+    AND current_setting('synchronous_commit') NOT IN ('off', 'local')
+    THEN (date_part('epoch', pg_postmaster_start_time()) * 1e6)::int8 ELSE 0 END
 FROM (SELECT array_agg(message_id) AS ids FROM claim) AS claimed, bounded;
 
 -- Claim.Joined
@@ -62,7 +71,10 @@ claim AS (
   ON CONFLICT (message_id, consumer) DO NOTHING
   RETURNING 1
 )
-SELECT claimed.n, set_config('lock_timeout', bounded.lock_timeout, true)
+SELECT claimed.n, set_config('lock_timeout', bounded.lock_timeout, true),
+  CASE WHEN current_setting('synchronous_standby_names', true) <> ''
+    AND current_setting('synchronous_commit') NOT IN ('off', 'local')
+    THEN (date_part('epoch', pg_postmaster_start_time()) * 1e6)::int8 ELSE 0 END
 FROM (SELECT count(*) AS n FROM claim) AS claimed, bounded;
 
 -- ClaimTimed.One
@@ -81,7 +93,10 @@ claim AS (
   ON CONFLICT (message_id, consumer) DO NOTHING
   RETURNING 1
 )
-SELECT set_config('lock_timeout', bounded.lock_timeout, true) FROM claim, bounded;
+SELECT set_config('lock_timeout', bounded.lock_timeout, true),
+  unnest(CASE WHEN current_setting('synchronous_standby_names', true) <> ''
+    AND current_setting('synchronous_commit') NOT IN ('off', 'local')
+    THEN ARRAY[(date_part('epoch', pg_postmaster_start_time()) * 1e6)::int8, 0] ELSE ARRAY[0] END) FROM claim, bounded;
 
 -- ClaimTimed.Pipeline
 WITH bounded AS MATERIALIZED (
@@ -100,7 +115,10 @@ claim AS (
   RETURNING 1
 )
 SELECT (CASE WHEN claimed.n = 1 THEN '1' ELSE 'txidem: not claimed, a duplicate most likely' END)::int,
-  set_config('lock_timeout', bounded.lock_timeout, true)
+  set_config('lock_timeout', bounded.lock_timeout, true),
+  unnest(CASE WHEN current_setting('synchronous_standby_names', true) <> ''
+    AND current_setting('synchronous_commit') NOT IN ('off', 'local')
+    THEN ARRAY[(date_part('epoch', pg_postmaster_start_time()) * 1e6)::int8, 0] ELSE ARRAY[0] END)
 FROM (SELECT count(*) AS n FROM claim) AS claimed, bounded;
 
 -- ClaimTimed.Many
@@ -119,7 +137,10 @@ claim AS (
   ON CONFLICT (message_id, consumer) DO NOTHING
   RETURNING message_id
 )
-SELECT claimed.ids, set_config('lock_timeout', bounded.lock_timeout, true)
+SELECT claimed.ids, set_config('lock_timeout', bounded.lock_timeout, true),
+  CASE WHEN current_setting('synchronous_standby_names', true) <> ''
+    AND current_setting('synchronous_commit') NOT IN ('off', 'local')
+    THEN (date_part('epoch', pg_postmaster_start_time()) * 1e6)::int8 ELSE 0 END
 FROM (SELECT array_agg(message_id) AS ids FROM claim) AS claimed, bounded;
 
 -- ClaimTimed.Joined
@@ -133,7 +154,10 @@ claim AS (
   ON CONFLICT (message_id, consumer) DO NOTHING
   RETURNING 1
 )
-SELECT claimed.n, set_config('lock_timeout', bounded.lock_timeout, true)
+SELECT claimed.n, set_config('lock_timeout', bounded.lock_timeout, true),
+  CASE WHEN current_setting('synchronous_standby_names', true) <> ''
+    AND current_setting('synchronous_commit') NOT IN ('off', 'local')
+    THEN (date_part('epoch', pg_postmaster_start_time()) * 1e6)::int8 ELSE 0 END
 FROM (SELECT count(*) AS n FROM claim) AS claimed, bounded;
 
 -- Clear
@@ -145,7 +169,10 @@ claim AS (
   WHERE message_id = $1::text AND consumer = $2::text AND coalesce(processed_at, (to_jsonb(record) ->> 'lease_until')::timestamptz) = $4::timestamptz
   RETURNING 1
 )
-SELECT claimed.n, set_config('lock_timeout', bounded.lock_timeout, true)
+SELECT claimed.n, set_config('lock_timeout', bounded.lock_timeout, true),
+  CASE WHEN current_setting('synchronous_standby_names', true) <> ''
+    AND current_setting('synchronous_commit') NOT IN ('off', 'local')
+    THEN (date_part('epoch', pg_postmaster_start_time()) * 1e6)::int8 ELSE 0 END
 FROM (SELECT count(*) AS n FROM claim) AS claimed, bounded;
 
 -- Look.One
@@ -157,7 +184,9 @@ SELECT CASE WHEN message_id IS NULL THEN 0
       + 2147483648) = 'in progress' THEN 3
     ELSE 2 END,
   CASE WHEN processed_at IS NULL AND (to_jsonb(record) ->> 'lease_until')::timestamptz < statement_timestamp() THEN (extract(epoch FROM (to_jsonb(record) ->> 'lease_until')::timestamptz) * 1000000)::bigint END,
-  0, false
+  0, false, CASE WHEN current_setting('synchronous_standby_names', true) <> ''
+    AND current_setting('synchronous_commit') NOT IN ('off', 'local') AND current_setting('in_hot_standby') = 'off'
+    THEN (date_part('epoch', pg_postmaster_start_time()) * 1e6)::int8 ELSE 0 END
 FROM "public"."txidem_messages" AS record WHERE message_id = $1::text AND consumer = $2::text;
 
 -- Look.Many
@@ -169,7 +198,9 @@ SELECT message_id, CASE WHEN message_id IS NULL THEN 0
       + 2147483648) = 'in progress' THEN 3
     ELSE 2 END,
   CASE WHEN processed_at IS NULL AND (to_jsonb(record) ->> 'lease_until')::timestamptz < statement_timestamp() THEN (extract(epoch FROM (to_jsonb(record) ->> 'lease_until')::timestamptz) * 1000000)::bigint END,
-  0, false
+  0, false, CASE WHEN current_setting('synchronous_standby_names', true) <> ''
+    AND current_setting('synchronous_commit') NOT IN ('off', 'local') AND current_setting('in_hot_standby') = 'off'
+    THEN (date_part('epoch', pg_postmaster_start_time()) * 1e6)::int8 ELSE 0 END
 FROM "public"."txidem_messages" AS record WHERE message_id = ANY ($1::text[]) AND consumer = $2::text;
 
 -- LookTimed.One
@@ -181,13 +212,15 @@ SELECT CASE WHEN message_id IS NULL THEN 0
       + 2147483648) = 'in progress' THEN 3
     ELSE 2 END,
   CASE WHEN processed_at IS NULL AND (to_jsonb(record) ->> 'lease_until')::timestamptz < statement_timestamp() THEN (extract(epoch FROM (to_jsonb(record) ->> 'lease_until')::timestamptz) * 1000000)::bigint END,
-  CASE WHEN given.made < '-infinity' THEN 1 WHEN given.made > statement_timestamp() + make_interval(secs => 300) THEN 2 ELSE 0 END, false
+  CASE WHEN given.made < '-infinity' THEN 1 WHEN given.made > statement_timestamp() + make_interval(secs => 300) THEN 2 ELSE 0 END, false, CASE WHEN current_setting('synchronous_standby_names', true) <> ''
+    AND current_setting('synchronous_commit') NOT IN ('off', 'local') AND current_setting('in_hot_standby') = 'off'
+    THEN (date_part('epoch', pg_postmaster_start_time()) * 1e6)::int8 ELSE 0 END
 FROM (SELECT $3::timestamptz AS made) AS given
 LEFT JOIN "public"."txidem_messages" AS record ON message_id = $1::text AND consumer = $2::text;
 
 -- LookTimed.Many
 SELECT given.id, 0, NULL::bigint,
-  CASE WHEN given.made < '-infinity' THEN 1 WHEN given.made > statement_timestamp() + make_interval(secs => 300) THEN 2 ELSE 0 END, false
+  CASE WHEN given.made < '-infinity' THEN 1 WHEN given.made > statement_timestamp() + make_interval(secs => 300) THEN 2 ELSE 0 END, false, 0
 FROM unnest($1::text[], $3::timestamptz[]) AS given (id, made)
 UNION ALL
 SELECT given.id, CASE WHEN message_id IS NULL THEN 0
@@ -198,15 +231,20 @@ SELECT given.id, CASE WHEN message_id IS NULL THEN 0
       + 2147483648) = 'in progress' THEN 3
     ELSE 2 END,
   CASE WHEN processed_at IS NULL AND (to_jsonb(record) ->> 'lease_until')::timestamptz < statement_timestamp() THEN (extract(epoch FROM (to_jsonb(record) ->> 'lease_until')::timestamptz) * 1000000)::bigint END,
-  CASE WHEN given.made < '-infinity' THEN 1 WHEN given.made > statement_timestamp() + make_interval(secs => 300) THEN 2 ELSE 0 END, false
+  CASE WHEN given.made < '-infinity' THEN 1 WHEN given.made > statement_timestamp() + make_interval(secs => 300) THEN 2 ELSE 0 END, false, CASE WHEN current_setting('synchronous_standby_names', true) <> ''
+    AND current_setting('synchronous_commit') NOT IN ('off', 'local') AND current_setting('in_hot_standby') = 'off'
+    THEN (date_part('epoch', pg_postmaster_start_time()) * 1e6)::int8 ELSE 0 END
 FROM unnest($1::text[], $3::timestamptz[]) AS given (id, made) JOIN "public"."txidem_messages" AS record ON message_id = given.id AND consumer = $2::text;
 
 -- Mark
-SELECT set_config('txidem.claim', current_setting('role'), true),
+SELECT set_config('txidem.claim', current_setting('role'), true) ||
   set_config('idle_in_transaction_session_timeout',
     CASE WHEN current_setting('idle_in_transaction_session_timeout') <> '0'
       AND current_setting('idle_in_transaction_session_timeout')::interval < $1::text::interval
-      THEN current_setting('idle_in_transaction_session_timeout') ELSE $1::text END, true);
+      THEN current_setting('idle_in_transaction_session_timeout') ELSE $1::text END, true),
+  unnest(CASE WHEN current_setting('synchronous_standby_names', true) <> ''
+    AND current_setting('synchronous_commit') NOT IN ('off', 'local')
+    THEN ARRAY[(date_part('epoch', pg_postmaster_start_time()) * 1e6)::int8, 0] ELSE ARRAY[0] END);
 
 -- Delete
 DELETE FROM "public"."txidem_messages"

@@ -19,7 +19,10 @@ claim AS (
   ON CONFLICT (message_id, consumer, message_time) DO NOTHING
   RETURNING 1
 )
-SELECT set_config('lock_timeout', bounded.lock_timeout, true) FROM claim, bounded;
+SELECT set_config('lock_timeout', bounded.lock_timeout, true),
+  unnest(CASE WHEN current_setting('synchronous_standby_names', true) <> ''
+    AND current_setting('synchronous_commit') NOT IN ('off', 'local')
+    THEN ARRAY[(date_part('epoch', pg_postmaster_start_time()) * 1e6)::int8, 0] ELSE ARRAY[0] END) FROM claim, bounded;
 
 -- Claim.Pipeline
 WITH bounded AS MATERIALIZED (
@@ -43,7 +46,10 @@ claim AS (
   RETURNING 1
 )
 SELECT (CASE WHEN claimed.n = 1 THEN '1' ELSE 'txidem: not claimed, a duplicate most likely' END)::int,
-  set_config('lock_timeout', bounded.lock_timeout, true)
+  set_config('lock_timeout', bounded.lock_timeout, true),
+  unnest(CASE WHEN current_setting('synchronous_standby_names', true) <> ''
+    AND current_setting('synchronous_commit') NOT IN ('off', 'local')
+    THEN ARRAY[(date_part('epoch', pg_postmaster_start_time()) * 1e6)::int8, 0] ELSE ARRAY[0] END)
 FROM (SELECT count(*) AS n FROM claim) AS claimed, bounded;
 
 -- Claim.Many
@@ -67,7 +73,10 @@ claim AS (
   ON CONFLICT (message_id, consumer, message_time) DO NOTHING
   RETURNING message_id
 )
-SELECT claimed.ids, set_config('lock_timeout', bounded.lock_timeout, true)
+SELECT claimed.ids, set_config('lock_timeout', bounded.lock_timeout, true),
+  CASE WHEN current_setting('synchronous_standby_names', true) <> ''
+    AND current_setting('synchronous_commit') NOT IN ('off', 'local')
+    THEN (date_part('epoch', pg_postmaster_start_time()) * 1e6)::int8 ELSE 0 END
 FROM (SELECT array_agg(message_id) AS ids FROM claim) AS claimed, bounded;
 
 -- Claim.Joined
@@ -86,7 +95,10 @@ claim AS (
   ON CONFLICT (message_id, consumer, message_time) DO NOTHING
   RETURNING 1
 )
-SELECT claimed.n, set_config('lock_timeout', bounded.lock_timeout, true)
+SELECT claimed.n, set_config('lock_timeout', bounded.lock_timeout, true),
+  CASE WHEN current_setting('synchronous_standby_names', true) <> ''
+    AND current_setting('synchronous_commit') NOT IN ('off', 'local')
+    THEN (date_part('epoch', pg_postmaster_start_time()) * 1e6)::int8 ELSE 0 END
 FROM (SELECT count(*) AS n FROM claim) AS claimed, bounded;
 
 -- ClaimTimed.One
@@ -112,7 +124,10 @@ claim AS (
   ON CONFLICT (message_id, consumer, message_time) DO NOTHING
   RETURNING 1
 )
-SELECT set_config('lock_timeout', bounded.lock_timeout, true) FROM claim, bounded;
+SELECT set_config('lock_timeout', bounded.lock_timeout, true),
+  unnest(CASE WHEN current_setting('synchronous_standby_names', true) <> ''
+    AND current_setting('synchronous_commit') NOT IN ('off', 'local')
+    THEN ARRAY[(date_part('epoch', pg_postmaster_start_time()) * 1e6)::int8, 0] ELSE ARRAY[0] END) FROM claim, bounded;
 
 -- ClaimTimed.Pipeline
 WITH bounded AS MATERIALIZED (
@@ -138,7 +153,10 @@ claim AS (
   RETURNING 1
 )
 SELECT (CASE WHEN claimed.n = 1 THEN '1' ELSE 'txidem: not claimed, a duplicate most likely' END)::int,
-  set_config('lock_timeout', bounded.lock_timeout, true)
+  set_config('lock_timeout', bounded.lock_timeout, true),
+  unnest(CASE WHEN current_setting('synchronous_standby_names', true) <> ''
+    AND current_setting('synchronous_commit') NOT IN ('off', 'local')
+    THEN ARRAY[(date_part('epoch', pg_postmaster_start_time()) * 1e6)::int8, 0] ELSE ARRAY[0] END)
 FROM (SELECT count(*) AS n FROM claim) AS claimed, bounded;
 
 -- ClaimTimed.Many
@@ -164,7 +182,10 @@ claim AS (
   ON CONFLICT (message_id, consumer, message_time) DO NOTHING
   RETURNING message_id
 )
-SELECT claimed.ids, set_config('lock_timeout', bounded.lock_timeout, true)
+SELECT claimed.ids, set_config('lock_timeout', bounded.lock_timeout, true),
+  CASE WHEN current_setting('synchronous_standby_names', true) <> ''
+    AND current_setting('synchronous_commit') NOT IN ('off', 'local')
+    THEN (date_part('epoch', pg_postmaster_start_time()) * 1e6)::int8 ELSE 0 END
 FROM (SELECT array_agg(message_id) AS ids FROM claim) AS claimed, bounded;
 
 -- ClaimTimed.Joined
@@ -185,7 +206,10 @@ claim AS (
   ON CONFLICT (message_id, consumer, message_time) DO NOTHING
   RETURNING 1
 )
-SELECT claimed.n, set_config('lock_timeout', bounded.lock_timeout, true)
+SELECT claimed.n, set_config('lock_timeout', bounded.lock_timeout, true),
+  CASE WHEN current_setting('synchronous_standby_names', true) <> ''
+    AND current_setting('synchronous_commit') NOT IN ('off', 'local')
+    THEN (date_part('epoch', pg_postmaster_start_time()) * 1e6)::int8 ELSE 0 END
 FROM (SELECT count(*) AS n FROM claim) AS claimed, bounded;
 
 -- Clear
@@ -206,11 +230,14 @@ claim AS (
   WHERE message_id = $1::text AND consumer = $2::text AND message_time = $4::timestamptz AND coalesce(processed_at, (to_jsonb(record) ->> 'lease_until')::timestamptz) <= $5::timestamptz
   RETURNING 1
 )
-SELECT claimed.n, set_config('lock_timeout', bounded.lock_timeout, true)
+SELECT claimed.n, set_config('lock_timeout', bounded.lock_timeout, true),
+  CASE WHEN current_setting('synchronous_standby_names', true) <> ''
+    AND current_setting('synchronous_commit') NOT IN ('off', 'local')
+    THEN (date_part('epoch', pg_postmaster_start_time()) * 1e6)::int8 ELSE 0 END
 FROM (SELECT count(*) AS n FROM claim) AS claimed, bounded;
 
 -- Look.One
-SELECT state, expired, clock, other FROM (
+SELECT state, expired, clock, other, server FROM (
 SELECT 1, own.* FROM (SELECT CASE WHEN message_id IS NULL THEN 0
     WHEN processed_at IS NULL THEN 1
     WHEN processed_at <= now() - interval '1 hour' THEN 2
@@ -220,7 +247,9 @@ SELECT 1, own.* FROM (SELECT CASE WHEN message_id IS NULL THEN 0
     ELSE 2 END,
   CASE WHEN processed_at IS NULL AND (to_jsonb(record) ->> 'lease_until')::timestamptz < statement_timestamp() THEN (extract(epoch FROM (to_jsonb(record) ->> 'lease_until')::timestamptz) * 1000000)::bigint
     WHEN isfinite(processed_at) AND processed_at < statement_timestamp() - make_interval(secs => 2592000) THEN (extract(epoch FROM processed_at) * 1000000)::bigint END,
-  CASE WHEN given.made < statement_timestamp() - make_interval(secs => 2592000) THEN 1 WHEN given.made > statement_timestamp() + make_interval(secs => 300) THEN 2 ELSE 0 END, false
+  CASE WHEN given.made < statement_timestamp() - make_interval(secs => 2592000) THEN 1 WHEN given.made > statement_timestamp() + make_interval(secs => 300) THEN 2 ELSE 0 END, false, CASE WHEN current_setting('synchronous_standby_names', true) <> ''
+    AND current_setting('synchronous_commit') NOT IN ('off', 'local') AND current_setting('in_hot_standby') = 'off'
+    THEN (date_part('epoch', pg_postmaster_start_time()) * 1e6)::int8 ELSE 0 END
 FROM (SELECT $3::timestamptz AS made) AS given
 LEFT JOIN "public"."txidem_partitions" AS record ON message_id = $1::text AND consumer = $2::text AND message_time = given.made) AS own
 UNION ALL
@@ -233,15 +262,17 @@ SELECT 2, before.* FROM (SELECT CASE WHEN message_id IS NULL THEN 0
     ELSE 2 END,
   CASE WHEN processed_at IS NULL AND (to_jsonb(record) ->> 'lease_until')::timestamptz < statement_timestamp() THEN (extract(epoch FROM (to_jsonb(record) ->> 'lease_until')::timestamptz) * 1000000)::bigint
     WHEN isfinite(processed_at) AND processed_at < statement_timestamp() - make_interval(secs => 2592000) THEN (extract(epoch FROM processed_at) * 1000000)::bigint END,
-  CASE WHEN given.made < statement_timestamp() - make_interval(secs => 2592000) THEN 1 WHEN given.made > statement_timestamp() + make_interval(secs => 300) THEN 2 ELSE 0 END, false
+  CASE WHEN given.made < statement_timestamp() - make_interval(secs => 2592000) THEN 1 WHEN given.made > statement_timestamp() + make_interval(secs => 300) THEN 2 ELSE 0 END, false, CASE WHEN current_setting('synchronous_standby_names', true) <> ''
+    AND current_setting('synchronous_commit') NOT IN ('off', 'local') AND current_setting('in_hot_standby') = 'off'
+    THEN (date_part('epoch', pg_postmaster_start_time()) * 1e6)::int8 ELSE 0 END
 FROM (SELECT $3::timestamptz AS made) AS given
 LEFT JOIN "public"."txidem_messages" AS record ON message_id = $1::text AND consumer = $2::text) AS before
-) AS found (place, state, expired, clock, other) ORDER BY state = 0, place = 2 AND state = 3, expired IS NOT NULL, expired DESC, place LIMIT 1;
+) AS found (place, state, expired, clock, other, server) ORDER BY state = 0, place = 2 AND state = 3, expired IS NOT NULL, expired DESC, place LIMIT 1;
 
 -- Look.Many
-SELECT DISTINCT ON (id) id, state, expired, clock, other FROM (
+SELECT DISTINCT ON (id) id, state, expired, clock, other, server FROM (
 SELECT 1, own.* FROM (SELECT given.id, 0, NULL::bigint,
-  CASE WHEN given.made < statement_timestamp() - make_interval(secs => 2592000) THEN 1 WHEN given.made > statement_timestamp() + make_interval(secs => 300) THEN 2 ELSE 0 END, false
+  CASE WHEN given.made < statement_timestamp() - make_interval(secs => 2592000) THEN 1 WHEN given.made > statement_timestamp() + make_interval(secs => 300) THEN 2 ELSE 0 END, false, 0
 FROM unnest($1::text[], $3::timestamptz[]) AS given (id, made)
 UNION ALL
 SELECT given.id, CASE WHEN message_id IS NULL THEN 0
@@ -253,11 +284,13 @@ SELECT given.id, CASE WHEN message_id IS NULL THEN 0
     ELSE 2 END,
   CASE WHEN processed_at IS NULL AND (to_jsonb(record) ->> 'lease_until')::timestamptz < statement_timestamp() THEN (extract(epoch FROM (to_jsonb(record) ->> 'lease_until')::timestamptz) * 1000000)::bigint
     WHEN isfinite(processed_at) AND processed_at < statement_timestamp() - make_interval(secs => 2592000) THEN (extract(epoch FROM processed_at) * 1000000)::bigint END,
-  CASE WHEN given.made < statement_timestamp() - make_interval(secs => 2592000) THEN 1 WHEN given.made > statement_timestamp() + make_interval(secs => 300) THEN 2 ELSE 0 END, false
+  CASE WHEN given.made < statement_timestamp() - make_interval(secs => 2592000) THEN 1 WHEN given.made > statement_timestamp() + make_interval(secs => 300) THEN 2 ELSE 0 END, false, CASE WHEN current_setting('synchronous_standby_names', true) <> ''
+    AND current_setting('synchronous_commit') NOT IN ('off', 'local') AND current_setting('in_hot_standby') = 'off'
+    THEN (date_part('epoch', pg_postmaster_start_time()) * 1e6)::int8 ELSE 0 END
 FROM unnest($1::text[], $3::timestamptz[]) AS given (id, made) JOIN "public"."txidem_partitions" AS record ON message_id = given.id AND consumer = $2::text AND record.message_time = given.made AND record.message_time = ANY ($3::timestamptz[])) AS own
 UNION ALL
 SELECT 2, before.* FROM (SELECT given.id, 0, NULL::bigint,
-  CASE WHEN given.made < statement_timestamp() - make_interval(secs => 2592000) THEN 1 WHEN given.made > statement_timestamp() + make_interval(secs => 300) THEN 2 ELSE 0 END, false
+  CASE WHEN given.made < statement_timestamp() - make_interval(secs => 2592000) THEN 1 WHEN given.made > statement_timestamp() + make_interval(secs => 300) THEN 2 ELSE 0 END, false, 0
 FROM unnest($1::text[], $3::timestamptz[]) AS given (id, made)
 UNION ALL
 SELECT given.id, CASE WHEN message_id IS NULL THEN 0
@@ -269,12 +302,14 @@ SELECT given.id, CASE WHEN message_id IS NULL THEN 0
     ELSE 2 END,
   CASE WHEN processed_at IS NULL AND (to_jsonb(record) ->> 'lease_until')::timestamptz < statement_timestamp() THEN (extract(epoch FROM (to_jsonb(record) ->> 'lease_until')::timestamptz) * 1000000)::bigint
     WHEN isfinite(processed_at) AND processed_at < statement_timestamp() - make_interval(secs => 2592000) THEN (extract(epoch FROM processed_at) * 1000000)::bigint END,
-  CASE WHEN given.made < statement_timestamp() - make_interval(secs => 2592000) THEN 1 WHEN given.made > statement_timestamp() + make_interval(secs => 300) THEN 2 ELSE 0 END, false
+  CASE WHEN given.made < statement_timestamp() - make_interval(secs => 2592000) THEN 1 WHEN given.made > statement_timestamp() + make_interval(secs => 300) THEN 2 ELSE 0 END, false, CASE WHEN current_setting('synchronous_standby_names', true) <> ''
+    AND current_setting('synchronous_commit') NOT IN ('off', 'local') AND current_setting('in_hot_standby') = 'off'
+    THEN (date_part('epoch', pg_postmaster_start_time()) * 1e6)::int8 ELSE 0 END
 FROM unnest($1::text[], $3::timestamptz[]) AS given (id, made) JOIN "public"."txidem_messages" AS record ON message_id = given.id AND consumer = $2::text) AS before
-) AS found (place, id, state, expired, clock, other) ORDER BY id, state = 0, place = 2 AND state = 3, expired IS NOT NULL, expired DESC, place;
+) AS found (place, id, state, expired, clock, other, server) ORDER BY id, state = 0, place = 2 AND state = 3, expired IS NOT NULL, expired DESC, place;
 
 -- LookTimed.One
-SELECT state, expired, clock, other FROM (
+SELECT state, expired, clock, other, server FROM (
 SELECT 1, own.* FROM (SELECT CASE WHEN message_id IS NULL THEN 0
     WHEN processed_at IS NULL THEN 1
     WHEN processed_at <= now() - interval '1 hour' THEN 2
@@ -284,7 +319,9 @@ SELECT 1, own.* FROM (SELECT CASE WHEN message_id IS NULL THEN 0
     ELSE 2 END,
   CASE WHEN processed_at IS NULL AND (to_jsonb(record) ->> 'lease_until')::timestamptz < statement_timestamp() THEN (extract(epoch FROM (to_jsonb(record) ->> 'lease_until')::timestamptz) * 1000000)::bigint
     WHEN isfinite(processed_at) AND processed_at < statement_timestamp() - make_interval(secs => 2592000) THEN (extract(epoch FROM processed_at) * 1000000)::bigint END,
-  CASE WHEN given.made < statement_timestamp() - make_interval(secs => 2592000) THEN 1 WHEN given.made > statement_timestamp() + make_interval(secs => 300) THEN 2 ELSE 0 END, false
+  CASE WHEN given.made < statement_timestamp() - make_interval(secs => 2592000) THEN 1 WHEN given.made > statement_timestamp() + make_interval(secs => 300) THEN 2 ELSE 0 END, false, CASE WHEN current_setting('synchronous_standby_names', true) <> ''
+    AND current_setting('synchronous_commit') NOT IN ('off', 'local') AND current_setting('in_hot_standby') = 'off'
+    THEN (date_part('epoch', pg_postmaster_start_time()) * 1e6)::int8 ELSE 0 END
 FROM (SELECT $3::timestamptz AS made) AS given
 LEFT JOIN "public"."txidem_partitions" AS record ON message_id = $1::text AND consumer = $2::text AND message_time = given.made) AS own
 UNION ALL
@@ -297,15 +334,17 @@ SELECT 2, before.* FROM (SELECT CASE WHEN message_id IS NULL THEN 0
     ELSE 2 END,
   CASE WHEN processed_at IS NULL AND (to_jsonb(record) ->> 'lease_until')::timestamptz < statement_timestamp() THEN (extract(epoch FROM (to_jsonb(record) ->> 'lease_until')::timestamptz) * 1000000)::bigint
     WHEN isfinite(processed_at) AND processed_at < statement_timestamp() - make_interval(secs => 2592000) THEN (extract(epoch FROM processed_at) * 1000000)::bigint END,
-  CASE WHEN given.made < statement_timestamp() - make_interval(secs => 2592000) THEN 1 WHEN given.made > statement_timestamp() + make_interval(secs => 300) THEN 2 ELSE 0 END, false
+  CASE WHEN given.made < statement_timestamp() - make_interval(secs => 2592000) THEN 1 WHEN given.made > statement_timestamp() + make_interval(secs => 300) THEN 2 ELSE 0 END, false, CASE WHEN current_setting('synchronous_standby_names', true) <> ''
+    AND current_setting('synchronous_commit') NOT IN ('off', 'local') AND current_setting('in_hot_standby') = 'off'
+    THEN (date_part('epoch', pg_postmaster_start_time()) * 1e6)::int8 ELSE 0 END
 FROM (SELECT $3::timestamptz AS made) AS given
 LEFT JOIN "public"."txidem_messages" AS record ON message_id = $1::text AND consumer = $2::text) AS before
-) AS found (place, state, expired, clock, other) ORDER BY state = 0, place = 2 AND state = 3, expired IS NOT NULL, expired DESC, place LIMIT 1;
+) AS found (place, state, expired, clock, other, server) ORDER BY state = 0, place = 2 AND state = 3, expired IS NOT NULL, expired DESC, place LIMIT 1;
 
 -- LookTimed.Many
-SELECT DISTINCT ON (id) id, state, expired, clock, other FROM (
+SELECT DISTINCT ON (id) id, state, expired, clock, other, server FROM (
 SELECT 1, own.* FROM (SELECT given.id, 0, NULL::bigint,
-  CASE WHEN given.made < statement_timestamp() - make_interval(secs => 2592000) THEN 1 WHEN given.made > statement_timestamp() + make_interval(secs => 300) THEN 2 ELSE 0 END, false
+  CASE WHEN given.made < statement_timestamp() - make_interval(secs => 2592000) THEN 1 WHEN given.made > statement_timestamp() + make_interval(secs => 300) THEN 2 ELSE 0 END, false, 0
 FROM unnest($1::text[], $3::timestamptz[]) AS given (id, made)
 UNION ALL
 SELECT given.id, CASE WHEN message_id IS NULL THEN 0
@@ -317,11 +356,13 @@ SELECT given.id, CASE WHEN message_id IS NULL THEN 0
     ELSE 2 END,
   CASE WHEN processed_at IS NULL AND (to_jsonb(record) ->> 'lease_until')::timestamptz < statement_timestamp() THEN (extract(epoch FROM (to_jsonb(record) ->> 'lease_until')::timestamptz) * 1000000)::bigint
     WHEN isfinite(processed_at) AND processed_at < statement_timestamp() - make_interval(secs => 2592000) THEN (extract(epoch FROM processed_at) * 1000000)::bigint END,
-  CASE WHEN given.made < statement_timestamp() - make_interval(secs => 2592000) THEN 1 WHEN given.made > statement_timestamp() + make_interval(secs => 300) THEN 2 ELSE 0 END, false
+  CASE WHEN given.made < statement_timestamp() - make_interval(secs => 2592000) THEN 1 WHEN given.made > statement_timestamp() + make_interval(secs => 300) THEN 2 ELSE 0 END, false, CASE WHEN current_setting('synchronous_standby_names', true) <> ''
+    AND current_setting('synchronous_commit') NOT IN ('off', 'local') AND current_setting('in_hot_standby') = 'off'
+    THEN (date_part('epoch', pg_postmaster_start_time()) * 1e6)::int8 ELSE 0 END
 FROM unnest($1::text[], $3::timestamptz[]) AS given (id, made) JOIN "public"."txidem_partitions" AS record ON message_id = given.id AND consumer = $2::text AND record.message_time = given.made AND record.message_time = ANY ($3::timestamptz[])) AS own
 UNION ALL
 SELECT 2, before.* FROM (SELECT given.id, 0, NULL::bigint,
-  CASE WHEN given.made < statement_timestamp() - make_interval(secs => 2592000) THEN 1 WHEN given.made > statement_timestamp() + make_interval(secs => 300) THEN 2 ELSE 0 END, false
+  CASE WHEN given.made < statement_timestamp() - make_interval(secs => 2592000) THEN 1 WHEN given.made > statement_timestamp() + make_interval(secs => 300) THEN 2 ELSE 0 END, false, 0
 FROM unnest($1::text[], $3::timestamptz[]) AS given (id, made)
 UNION ALL
 SELECT given.id, CASE WHEN message_id IS NULL THEN 0
@@ -333,16 +374,21 @@ SELECT given.id, CASE WHEN message_id IS NULL THEN 0
     ELSE 2 END,
   CASE WHEN processed_at IS NULL AND (to_jsonb(record) ->> 'lease_until')::timestamptz < statement_timestamp() THEN (extract(epoch FROM (to_jsonb(record) ->> 'lease_until')::timestamptz) * 1000000)::bigint
     WHEN isfinite(processed_at) AND processed_at < statement_timestamp() - make_interval(secs => 2592000) THEN (extract(epoch FROM processed_at) * 1000000)::bigint END,
-  CASE WHEN given.made < statement_timestamp() - make_interval(secs => 2592000) THEN 1 WHEN given.made > statement_timestamp() + make_interval(secs => 300) THEN 2 ELSE 0 END, false
+  CASE WHEN given.made < statement_timestamp() - make_interval(secs => 2592000) THEN 1 WHEN given.made > statement_timestamp() + make_interval(secs => 300) THEN 2 ELSE 0 END, false, CASE WHEN current_setting('synchronous_standby_names', true) <> ''
+    AND current_setting('synchronous_commit') NOT IN ('off', 'local') AND current_setting('in_hot_standby') = 'off'
+    THEN (date_part('epoch', pg_postmaster_start_time()) * 1e6)::int8 ELSE 0 END
 FROM unnest($1::text[], $3::timestamptz[]) AS given (id, made) JOIN "public"."txidem_messages" AS record ON message_id = given.id AND consumer = $2::text) AS before
-) AS found (place, id, state, expired, clock, other) ORDER BY id, state = 0, place = 2 AND state = 3, expired IS NOT NULL, expired DESC, place;
+) AS found (place, id, state, expired, clock, other, server) ORDER BY id, state = 0, place = 2 AND state = 3, expired IS NOT NULL, expired DESC, place;
 
 -- Mark
-SELECT set_config('txidem.claim', current_setting('role'), true),
+SELECT set_config('txidem.claim', current_setting('role'), true) ||
   set_config('idle_in_transaction_session_timeout',
     CASE WHEN current_setting('idle_in_transaction_session_timeout') <> '0'
       AND current_setting('idle_in_transaction_session_timeout')::interval < $1::text::interval
-      THEN current_setting('idle_in_transaction_session_timeout') ELSE $1::text END, true);
+      THEN current_setting('idle_in_transaction_session_timeout') ELSE $1::text END, true),
+  unnest(CASE WHEN current_setting('synchronous_standby_names', true) <> ''
+    AND current_setting('synchronous_commit') NOT IN ('off', 'local')
+    THEN ARRAY[(date_part('epoch', pg_postmaster_start_time()) * 1e6)::int8, 0] ELSE ARRAY[0] END);
 
 -- Delete
 WITH own AS (
