@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/jackc/pgx/v5"
 
@@ -55,7 +56,7 @@ func (g *Guard) checkDistribution(ctx context.Context, ask asker, found *finding
 	found.add(column != "" && !g.distributed(), kind, "%s is distributed by Citus, where waits for copies in flight have no "+
 		"bound and leases fail: set Config.Layout to LayoutDistributed", name)
 	found.add(column == "" && g.distributed(), kind, "%s is not distributed, and Config.Layout is LayoutDistributed: call "+
-		"create_distributed_table('%s', 'message_id'), or set LayoutPlain", name, table)
+		"create_distributed_table('%s', 'message_id'), or set LayoutPlain", name, strings.ReplaceAll(table, "'", "''"))
 	found.add(column != "" && column != "message_id", kind, "%s is distributed by %s: it must be by message_id, so that a "+
 		"claim goes to one server", name, column)
 	return nil

@@ -193,7 +193,11 @@ func (r *run) underClaim(ctx context.Context, t *transaction, w work) attemptRes
 	tx, holding := r.hand(ctx, t)
 	r.handlerRan = true
 	defer tx.Revoke()
-	err := r.event.call(holding, func() error { return w.handle(holding, tx) })
+	err := r.event.call(holding, func() error {
+		r.g.handlers.Enter(&r.g.pool)
+		defer r.g.handlers.Leave()
+		return w.handle(holding, tx)
+	})
 	use := tx.Revoke()
 	t.doubtful = use.Doubtful
 	r.doubtful = r.doubtful || use.Doubtful

@@ -11,6 +11,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/txidem/txidem-go/internal/handlertx"
+	"github.com/txidem/txidem-go/internal/poolwatch"
 	"github.com/txidem/txidem-go/internal/sqlgen"
 )
 
@@ -36,6 +37,9 @@ type Guard struct {
 	beginning pgx.Batch // BEGIN
 	claimed   claimed
 
+	pool     poolwatch.Pgx // db
+	handlers poolwatch.Watch
+
 	scratchWrites []string
 	synchronous   atomic.Bool // the last pipeline found synchronous replication
 
@@ -57,6 +61,7 @@ func New(db DB, cfg *Config) (*Guard, error) {
 		return nil, err
 	}
 	g.db = db
+	g.pool.Pool, _ = db.(interface{ Stat() *pgxpool.Stat })
 	return g, nil
 }
 
@@ -80,6 +85,7 @@ func newGuard(cfg *Config) (*Guard, error) {
 		idle:     sqlgen.Timeout(c.IdleLimit),
 	}
 	g.cfg.TxOptions.BeginQuery = beginQuery(c.TxOptions)
+	g.handlers.Consumer = c.Consumer
 	g.scratchWrites = sqlgen.ScratchWrites(c.table(), c.Consumer)
 	g.beginning = beginningWith(g.cfg.TxOptions)
 	return g, nil

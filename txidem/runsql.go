@@ -15,6 +15,7 @@ import (
 
 	"github.com/txidem/txidem-go/internal/handlertx"
 	"github.com/txidem/txidem-go/internal/pgerr"
+	"github.com/txidem/txidem-go/internal/poolwatch"
 	"github.com/txidem/txidem-go/internal/sqlgen"
 )
 
@@ -164,7 +165,11 @@ func (s *overSQL) claim(ctx context.Context, tx *sql.Tx, before history) (opened
 func (s *overSQL) underClaim(ctx context.Context, r *run, tx *sqlTx) attemptResult {
 	holding := r.hold(ctx)
 	r.handlerRan = true
-	err := r.event.call(holding, func() error { return s.fn(holding, tx.Tx) })
+	err := r.event.call(holding, func() error {
+		r.g.handlers.Enter(poolwatch.SQL{DB: s.db})
+		defer r.g.handlers.Leave()
+		return s.fn(holding, tx.Tx)
+	})
 	if err != nil {
 		r.doubtful = true // nobody has watched what it sent, and the mark cannot be asked for any more
 		lost := tx.rollback()
