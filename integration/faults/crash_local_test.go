@@ -21,6 +21,7 @@ const (
 	envServerKills = "FAULTS_SERVER_KILLS" // TestServerCrashes, default 8
 	envWorkerKills = "FAULTS_WORKER_KILLS" // TestWorkerCrashes, default 20
 	envFailovers   = "FAULTS_FAILOVERS"    // TestFailoverToASynchronousStandby, rounds, default 1
+	envStalls      = "FAULTS_STALLS"       // TestFailoverToAStalledStandby, rounds, default 3
 	envChecks      = "FAULTS_CHECKS"       // TestModel, default 60, and TestLeaseModel, default 40
 	envSoak        = "FAULTS_SOAK"         // TestSoak, messages, default 3000
 )
@@ -52,7 +53,7 @@ func startLocal(t *testing.T, settings map[string]string) *pgserver.Local {
 }
 
 func sizeAsked() bool {
-	for _, env := range []string{envServerKills, envWorkerKills, envFailovers, envSoak} {
+	for _, env := range []string{envServerKills, envWorkerKills, envFailovers, envStalls, envSoak} {
 		if os.Getenv(env) != "" {
 			return true
 		}

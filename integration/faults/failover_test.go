@@ -104,10 +104,6 @@ func (l *load) String() string {
 // A primary with a synchronous standby is killed under load, the standby is promoted, and the workers reconnect by a DSN of
 // two hosts: nothing that was acked is lost, and nothing is doubled. A COMMIT is acknowledged once the standby has it, so
 // the record and its effect are there whenever an ack is.
-//
-// The limit is PostgreSQL's own: a COMMIT that waits for the standby and is cancelled, or whose session is terminated, is
-// stored and visible on the primary alone. Whoever asks then finds the record, and the message is acked; should the primary
-// be lost before the standby has caught up, that message is lost, effect and record together.
 func TestFailoverToASynchronousStandby(t *testing.T) {
 	const fault = "failover, synchronous standby"
 	for round := range size(t, envFailovers, 1) {

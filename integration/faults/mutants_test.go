@@ -96,6 +96,18 @@ var mutants = []mutant{
 		complaint: "a broken promise",
 	},
 	{
+		name:      "no wait for the standby before an ack",
+		edits:     []edit{{"txidem/replication.go", "g.retrying(ctx, lend, func(s session) error { return barrier(ctx, s) })", "error(nil)"}},
+		cells:     "TestFailoverToAStalledStandby/^round_1$",
+		complaint: " lost, 0 doubled, 0 half",
+	},
+	{
+		name:      "a cancelled wait for the standby taken for a completed one",
+		edits:     []edit{{"txidem/commit_watch.go", "w.committed && !w.noticed", "w.committed"}},
+		cells:     "TestFailoverToAStalledStandby/^round_2$",
+		complaint: " lost, 0 doubled, 0 half",
+	},
+	{
 		name: "no guard on the end of the transaction",
 		edits: []edit{
 			{"txidem/commit.go", "\tif t.doubtful {\n", "\tif false {\n"},
@@ -117,7 +129,7 @@ func TestMutants(t *testing.T) {
 			out, err := runCells(t, m.build(t), m.cells, dsn)
 			var failed *exec.ExitError
 			require.ErrorAs(t, err, &failed, "the matrix is green:\n%s", out)
-			require.Contains(t, out, "FAIL: TestMatrix/")
+			require.Contains(t, out, "FAIL: "+m.test())
 			require.Contains(t, out, m.complaint)
 		})
 	}
@@ -127,10 +139,13 @@ func TestMutants(t *testing.T) {
 		for _, m := range mutants {
 			out, err := runCells(t, this, m.cells, dsn)
 			require.NoError(t, err, "the matrix is red without a mutation:\n%s", out)
-			require.Contains(t, out, "PASS: TestMatrix/")
+			require.Contains(t, out, "PASS: "+m.test())
 		}
 	})
 }
+
+// test returns the prefix of the subtests that the mutant runs.
+func (m mutant) test() string { return strings.SplitAfter(m.cells, "/")[0] }
 
 // build compiles this package with mutated copies of the library's files laid over them, and returns the test binary.
 func (m mutant) build(t *testing.T) string {
