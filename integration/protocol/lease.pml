@@ -14,7 +14,9 @@ byte token;          /* lease_token: of the record, if it is held */
 bool live;           /* lease_until has not passed */
 bool claimed;        /* a transaction that has not ended has inserted the record: whoever else inserts it waits */
 
-byte granted;        /* the last token */
+bool behind;         /* the clock was set back to before every token */
+byte drawn = 1;      /* the highest token that any grant has chosen, committed or not */
+byte granted;        /* the last committed token */
 byte lease[WORKERS]; /* the token of each worker's lease, which he extends; or 0 */
 byte effects;
 bool acked;
@@ -34,11 +36,35 @@ chan late = [FAULTS] of { mtype, byte /* token */ };
 #endif
 
 /* What the statements in internal/sqlgen/lease.go ask for. */
+#ifdef END_IS_FINAL
 #define CONFIRMS(t) (OF(t) && (record == processed || record == held && live))
+#else
+#define CONFIRMS(t) (OF(t) && record != none)
+#endif
 #define RELEASES(t) (OF(t) && record == held && live)
 
+/* A token is the clock, or a step above the token that it replaces. Only the order and equality of tokens are modelled. */
+#if defined(CLOCK_ONLY)
+#define ABOVE_STALE 1
+#elif defined(FIXED_STEP)
+#define ABOVE_STALE (stale + 1)
+#else
+#define ABOVE_STALE drawn
+#endif
+#define NEW_TOKEN (behind -> (record == held -> ABOVE_STALE : 1) : drawn)
+
 inline granting(t) {
-	record = held; token = t; live = true; claimed = false
+	assert(t > granted);
+	granted = t; record = held; token = t; live = true; claimed = false
+}
+
+inline releasing() {
+	if
+#ifndef RELEASE_FORGETS_TOKEN
+	:: behind -> live = false
+#endif
+	:: else -> record = none
+	fi
 }
 
 inline confirming(t) {
@@ -53,10 +79,10 @@ deliver: {
 		atomic { lease[_pid] = 0; stale = 0 };
 claim:		if
 		:: atomic { !claimed && (record == none || record == held && token == stale) ->
-			granted++; lease[_pid] = granted; stale = 0;
+			drawn++; lease[_pid] = NEW_TOKEN; stale = 0;
 			if
-			:: granting(granted)
-			:: FAULT; claimed = true; late!grant, granted; goto claim /* COMMIT is unknown */
+			:: granting(lease[_pid])
+			:: FAULT; claimed = true; late!grant, lease[_pid]; goto claim /* COMMIT is unknown */
 			fi }
 		:: atomic { !claimed && record == held && token == lease[_pid] && live }  /* that COMMIT had taken place */
 		:: atomic { !claimed && record == held && token != lease[_pid] && live -> goto deliver } /* ErrInFlight */
@@ -64,18 +90,18 @@ claim:		if
 		:: atomic { !claimed && record == processed -> goto ack }
 		:: atomic { claimed -> goto deliver } /* it has waited for too long */
 		fi;
-		atomic { effects++; assert(effects <= 1 + faults) };
+		atomic { assert(lease[0] != lease[1]); effects++; assert(effects <= 1 + faults) };
 		if
 		:: true
 		:: atomic { FAULT; goto giveUp } /* the handler has failed */
 		fi;
 settle:		if
-		:: atomic { CONFIRMS(lease[_pid]) -> confirming(lease[_pid]); goto ack }
-		:: atomic { !CONFIRMS(lease[_pid]) -> goto deliver } /* ErrLeaseLost */
+		:: atomic { !claimed && CONFIRMS(lease[_pid]) -> confirming(lease[_pid]); goto ack }
+		:: atomic { !CONFIRMS(lease[_pid]) -> assert(record == none || token != lease[_pid]); goto deliver } /* ErrLeaseLost */
 		:: atomic { FAULT; late!confirm, lease[_pid]; goto settle }
 		fi;
 giveUp:		if
-		:: atomic { RELEASES(lease[_pid]) -> record = none; goto deliver }
+		:: atomic { RELEASES(lease[_pid]) -> releasing(); goto deliver }
 		:: atomic { !RELEASES(lease[_pid]) -> goto deliver }
 		:: atomic { FAULT; late!release, lease[_pid]; goto deliver }
 		fi;
@@ -96,12 +122,12 @@ end:	do
 		fi }
 	:: atomic { late?confirm, t ->
 		if
-		:: CONFIRMS(t) -> confirming(t)
+		:: !claimed && CONFIRMS(t) -> confirming(t)
 		:: true
 		fi }
 	:: atomic { late?release, t ->
 		if
-		:: RELEASES(t) -> record = none
+		:: RELEASES(t) -> releasing()
 		:: true
 		fi }
 	od
@@ -113,7 +139,10 @@ active proctype clock() {
 end:	do
 	:: atomic { record == held && live && !EXTENDED -> live = false }
 	:: atomic { record == held && live && EXTENDED && FAULT; live = false } /* he was stopped, or cut off, for too long */
-	:: atomic { record == held && !live && !claimed -> record = none }      /* a sweep */
+	:: atomic { record == held && !live && !claimed && EXTENDED -> live = true }  /* a late extension */
+	:: atomic { record == held && !live && !claimed && !behind -> record = none } /* a sweep */
+	:: atomic { record == held && !behind && FAULT; behind = true }
+	:: atomic { behind -> behind = false }
 	od
 }
 
