@@ -150,7 +150,10 @@ func (p *batchPart) runEach(ctx context.Context, tx *handlertx.Tx) error {
 			}
 		}
 	}
-	return p.takeBack(ctx, tx, unclaim)
+	if len(unclaim) == 0 {
+		return nil
+	}
+	return tx.AsClaimRole(ctx, func() error { return p.takeBack(ctx, tx, unclaim) })
 }
 
 // takeBack removes the claims of messages that failed.

@@ -109,7 +109,13 @@ type single struct {
 	db         *sql.DB // of RunSQL, which uses it instead of the Guard's pool
 }
 
-func (s *single) attempt(ctx context.Context, r *run) attemptResult { return r.transact(ctx, s) }
+func (s *single) attempt(ctx context.Context, r *run) attemptResult {
+	res := r.transact(ctx, s)
+	if res.decision == finalHandler && errors.Is(res.err, handlertx.ErrRoleSuspected) {
+		res.decision = rerun
+	}
+	return res
+}
 
 func (s *single) guarded() bool { return s.hasID }
 

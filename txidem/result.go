@@ -62,6 +62,10 @@ func WithFingerprintFallback(matches func(result []byte) bool) Option {
 // and in an any a struct is a map and a number a float64. A number that this would round, such as most integers above 2^53, is
 // a ResultError: give its field a concrete type.
 //
+// fn can use SET LOCAL ROLE. The result is then stored under the role that made the claim, which takes two more round trips,
+// and deferred triggers still see fn's role. A role set inside a database function is detected when the Guard is first denied
+// the write, and that delivery runs fn again.
+//
 // ProcessResult needs the columns of version 3 of package migrations, UPDATE on the table, and no [Config.Former].
 func ProcessResult[R any](
 	ctx context.Context, g *Guard, id string, fn func(context.Context, pgx.Tx) (R, error), opts ...Option,
@@ -133,14 +137,18 @@ func (s *single) deliverResult(ctx context.Context, r *run, fallback func([]byte
 }
 
 func (g *Guard) storeResult(ctx context.Context, tx pgx.Tx, m *message, data []byte) error {
-	tag, err := tx.Exec(ctx, g.results.Store, append(g.key(m), data)...)
+	err := g.roles.Run(ctx, tx, func() error {
+		tag, err := tx.Exec(ctx, g.results.Store, append(g.key(m), data)...)
+		if err == nil && tag.RowsAffected() == 0 {
+			return handlertx.RowMissing(g.keyed(ErrNoRecord, m.id))
+		}
+		return err
+	})
 	switch {
 	case pgerr.State(err) == pgerr.AbortedTransaction, err != nil && lost(tx):
 		return nil // the handler has hidden a failure, or the connection is lost: COMMIT finds it, and its cause
 	case err != nil:
 		return g.explain(ctx, "store the result", err)
-	case tag.RowsAffected() == 0:
-		return g.keyed(ErrNoRecord, m.id)
 	default:
 		return nil
 	}

@@ -2,6 +2,7 @@ package rivertx
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -9,6 +10,7 @@ import (
 	"github.com/riverqueue/river/riverdriver/riverpgxv5"
 	"github.com/riverqueue/river/rivertype"
 
+	"github.com/txidem/txidem-go/internal/handlertx"
 	"github.com/txidem/txidem-go/txidem"
 )
 
@@ -30,18 +32,24 @@ type Worker[T river.JobArgs] interface {
 //
 // id returns the id of the message in the job: the same for each job that is inserted for it. River's tables have to be in
 // the guard's database. Options are those of [txidem.Wrap], and a message is a *river.Job[T] to them. Wrap panics when
-// guard, id or w is nil, or an option does not fit. The result is safe for concurrent use if w is.
+// w is nil, and in the same cases as txidem.Wrap. The result is safe for concurrent use if w is.
 func Wrap[T river.JobArgs](guard *txidem.Guard, id func(T) string, w Worker[T], opts ...txidem.Option) river.Worker[T] {
 	if id == nil || w == nil {
 		panic("rivertx: Wrap needs an id function and a worker")
 	}
 	idOf := func(job *river.Job[T]) string { return id(job.Args) }
+	var roles handlertx.RoleSwitch
 	work := func(ctx context.Context, tx pgx.Tx, job *river.Job[T]) error {
 		if err := w.Work(ctx, tx, job); err != nil {
 			return err
 		}
-		_, err := river.JobCompleteTx[*riverpgxv5.Driver](ctx, tx, job)
-		return err
+		return roles.Run(ctx, tx, func() error {
+			_, err := river.JobCompleteTx[*riverpgxv5.Driver](ctx, tx, job)
+			if errors.Is(err, rivertype.ErrNotFound) {
+				return handlertx.RowMissing(err)
+			}
+			return err
+		})
 	}
 	return &worker[T]{Worker: w, process: txidem.Wrap(guard, idOf, work, opts...)}
 }

@@ -1,6 +1,7 @@
 package handlertx
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -28,12 +29,19 @@ const (
 // ErrRoleSuspected marks a failure that an undetected role change would explain. The next attempt can succeed.
 var ErrRoleSuspected = errors.New("the handler may have changed its role")
 
+type missingRowError struct{ error }
+
+func (e missingRowError) Unwrap() error { return e.error }
+
+// RowMissing marks err as caused by a missing row, which row security may have hidden from the current role.
+func RowMissing(err error) error { return missingRowError{err} }
+
 // RoleSwitch runs the statements that follow a handler, and pays for [Tx.AsClaimRole] only if the handler needs it. The server
 // does not report role changes, so one made inside a function shows only when a statement is denied; from then on every
 // transaction switches. The zero value is ready, and safe for concurrent use.
 type RoleSwitch struct{ always atomic.Bool }
 
-// Run calls statements, which uses tx and returns pgx.ErrNoRows if it finds its row missing.
+// Run calls statements, which uses tx and returns [RowMissing] if it does not find its row.
 func (r *RoleSwitch) Run(ctx context.Context, tx pgx.Tx, statements func() error) error {
 	h, ok := tx.(*Tx)
 	if !ok {
@@ -74,14 +82,16 @@ func (h *Tx) AsClaimRole(ctx context.Context, statements func() error) error {
 func (h *Tx) enterClaimRole(ctx context.Context, user string) (handlerRole string, err error) {
 	var b pgx.Batch
 	b.Queue(saveRole)
-	b.Queue(setRole, user, "").QueryRow(func(row pgx.Row) error { return row.Scan(&handlerRole, nil, nil) })
-	err = h.SendBatch(ctx, &b).Close()
+	b.Queue(setRole, user, "")
+	results := h.SendBatch(ctx, &b)
+	_, err = results.Exec()
+	err = cmp.Or(err, results.QueryRow().Scan(&handlerRole, nil, nil), results.Close())
 	return handlerRole, err
 }
 
 // denied reports whether a privilege was missing, or row security may have hidden a row.
 func denied(err error) bool {
-	return err != nil && (pgerr.State(err) == pgerr.InsufficientRight || errors.Is(err, pgx.ErrNoRows))
+	return err != nil && (pgerr.State(err) == pgerr.InsufficientRight || errors.As(err, new(missingRowError)))
 }
 
 // setsRole recognizes the usual ways to change the role. A wrong answer only costs time.

@@ -31,11 +31,15 @@ func (c Charge) MessageID() string { return c.ID }
 // ledger is the worker of these tests. It books the charge, and then does what the test wants.
 type ledger struct {
 	river.WorkerDefaults[Charge]
-	then func(context.Context, *river.Job[Charge]) error // may be nil
+	statement string                                          // runs after the charge, unless empty
+	then      func(context.Context, *river.Job[Charge]) error // may be nil
 }
 
 func (l *ledger) Work(ctx context.Context, tx pgx.Tx, job *river.Job[Charge]) error {
 	_, err := tx.Exec(ctx, `INSERT INTO charges (message, cents) VALUES ($1, $2)`, job.Args.ID, job.Args.Cents)
+	if err == nil && l.statement != "" {
+		_, err = tx.Exec(ctx, l.statement)
+	}
 	if err != nil || l.then == nil {
 		return err
 	}
