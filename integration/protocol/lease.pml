@@ -35,7 +35,7 @@ chan late = [FAULTS] of { mtype, byte /* token */ };
 #define OF(t) (token == t)
 #endif
 
-/* What the statements in internal/sqlgen/lease.go ask for. */
+/* The conditions of Complete and Release in internal/sqlgen/lease.go. The mutant uses Confirm instead of Complete. */
 #ifdef END_IS_FINAL
 #define CONFIRMS(t) (OF(t) && (record == processed || record == held && live))
 #else
