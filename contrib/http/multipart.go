@@ -27,7 +27,7 @@ func (c *call) hashParts() []byte {
 	parts, sum := multipart.NewReader(bytes.NewReader(c.body), params["boundary"]), c.newHash()
 	for n := 0; ; n++ {
 		part, err := parts.NextRawPart()
-		if err == io.EOF && n > 0 { //nolint:errorlint // a wrapped EOF is a truncated body
+		if err == io.EOF && n > 0 { // a wrapped EOF is a truncated body
 			return sum.Sum(nil)
 		}
 		if err != nil || hashPart(sum, part.Header, part) != nil {

@@ -29,7 +29,8 @@ func TestGuardOfDatabaseSQL(t *testing.T) {
 			require.ErrorContains(t, err, "NewSQL")
 			_, err = g.Pipeline(t.Context(), "m", w.QueueOne)
 			require.ErrorContains(t, err, "NewSQL")
-			require.ErrorContains(t, txidem.WrapBatch(g, fixture.Itself, w.InsertAll)(t.Context(), []string{"m"})[0].Err, "NewSQL")
+			require.ErrorContains(t, g.ProcessBatch(t.Context(), []string{"m"}, fixture.InsertRows)[0].Err, "NewSQL")
+			require.Panics(t, func() { txidem.WrapBatch(g, fixture.Itself, w.InsertAll) })
 			w.DB.Invariant(t)
 		})
 	}
