@@ -32,13 +32,20 @@ type Report struct {
 	From    int         // version of the schema before; 0 when there was none
 	To      int         // version after
 	Applied []Migration // the steps taken, in order; empty when there was nothing to do, and beside an error
+	Skipped error       // why Apply left out optional steps; usually nil
 }
+
+// requiredVersion is the last version that a feature depends on. Later steps are optional.
+const requiredVersion = 3
 
 // unchanged is the Report of a call that has taken no step.
 func unchanged(version int) Report { return Report{From: version, To: version} }
 
 // String is one line for a start-up log.
 func (r Report) String() string {
+	if r.Skipped != nil {
+		return fmt.Sprintf("txidem schema stays at version %d, without optional steps: %v", r.To, r.Skipped)
+	}
 	if len(r.Applied) == 0 {
 		return fmt.Sprintf("txidem schema is at version %d: nothing to do", r.To)
 	}
@@ -51,6 +58,9 @@ func (r Report) String() string {
 // reads: no lock is taken and no DDL is sent. A schema newer than this build knows is left as it is, so that an older
 // replica can start during a rollout.
 //
+// Step 4 is optional. If it is the only one missing and the role lacks the privileges for it, Apply succeeds and sets
+// [Report.Skipped].
+//
 // A step that changes the table has to wait for the handlers at work. Whoever comes meanwhile would wait behind it, so it
 // gives way after half a second, and tries again until [Config.LockTimeout] has passed: then it is an error. Try again when
 // the long ones are done.
@@ -62,9 +72,13 @@ func Apply(ctx context.Context, db DB, cfg *Config) (Report, error) {
 	if err != nil || current >= len(steps) {
 		return unchanged(current), err
 	}
-	return c.locked(ctx, db, current, func(tx pgx.Tx, current int) (Report, error) {
+	report, err := c.locked(ctx, db, current, func(tx pgx.Tx, current int) (Report, error) {
 		return c.up(ctx, tx, current, steps)
 	})
+	if current >= requiredVersion && pgerr.State(err) == pgerr.InsufficientRight {
+		report.Skipped, err = err, nil
+	}
+	return report, err
 }
 
 func (c Config) up(ctx context.Context, tx pgx.Tx, current int, steps []Migration) (Report, error) {

@@ -74,12 +74,13 @@ func ExampleSQL() {
 	for _, m := range steps {
 		file := fmt.Sprintf("%05d_%s.sql", m.Version, m.Name)
 		content := "-- +goose Up\n" + m.Up + "\n-- +goose Down\n" + m.Down
-		fmt.Println(file, strings.Contains(content, `"shop"."processed"`))
+		fmt.Println(file, strings.Contains(content, `"shop"."processed`))
 	}
 	// Output:
 	// 00001_messages.sql true
 	// 00002_no_length_checks.sql true
 	// 00003_leases.sql true
+	// 00004_horizon.sql true
 }
 
 // A name that PostgreSQL would not store verbatim is refused before anything is sent.

@@ -124,8 +124,23 @@ func (m *maintainer) mark(ctx context.Context, p partition) error {
 		if now, there := t.find(p); !there || now.marked {
 			return nil
 		}
-		return m.execWithin(ctx, tx, patiently, m.about(p, markPartition))
+		if err := m.execWithin(ctx, tx, patiently, m.about(p, markPartition)); err != nil {
+			return err
+		}
+		return m.advanceHorizon(ctx, tx, p)
 	})
+}
+
+// advanceHorizon has the messages of a partition rejected as too old, if the role can write the horizon table. A claim would
+// fail without its partition anyway, but Guard.Seen would take the message for a new one.
+func (m *maintainer) advanceHorizon(ctx context.Context, tx pgx.Tx, p partition) error {
+	sql := sqlgen.NewHorizon(m.Schema, m.Table)
+	var writable bool
+	if err := tx.QueryRow(ctx, sql.Lock, sqlgen.Timeout(patiently)).Scan(&writable); err != nil || !writable {
+		return err
+	}
+	_, err := tx.Exec(ctx, sql.Advance, sqlgen.AllConsumers, p.to.Add(-time.Microsecond))
+	return err
 }
 
 // detach interrupts the statement by the end of its context: no timeout of the server's can be set for a single statement

@@ -115,13 +115,15 @@ func (c Config) file(name string) string {
 	return name
 }
 
-// text renders one file. The files name the table only as the quoted default name and never in a comment or a string, so
+// text renders one file. The files name a table only by its quoted default name and never in a comment or a string, so
 // replacing that text by another quoted name is all there is to do.
 func (c Config) text(file string) (string, error) {
 	text, err := FS.ReadFile(c.file(file))
 	if err != nil {
 		return "", err
 	}
-	standard := sqlgen.Qualify(sqlgen.DefaultSchema, sqlgen.DefaultTable)
-	return strings.ReplaceAll(string(text), standard, sqlgen.Qualify(c.Schema, c.Table)), nil
+	return strings.NewReplacer(
+		sqlgen.Qualify(sqlgen.DefaultSchema, sqlgen.DefaultTable), sqlgen.Qualify(c.Schema, c.Table),
+		sqlgen.Qualify(sqlgen.DefaultSchema, sqlgen.HorizonTable(sqlgen.DefaultTable)), sqlgen.Qualify(c.Schema, sqlgen.HorizonTable(c.Table)),
+	).Replace(string(text)), nil
 }

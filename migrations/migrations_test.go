@@ -44,7 +44,8 @@ func TestFilesAreWrittenForTheDefaultNames(t *testing.T) {
 			code, comment, _ := strings.Cut(line, "--")
 			require.NotContains(t, comment, sqlgen.DefaultTable, "a name in a comment could end the comment")
 			require.Equal(t, strings.Count(code, sqlgen.DefaultTable),
-				strings.Count(code, sqlgen.Qualify(sqlgen.DefaultSchema, sqlgen.DefaultTable)),
+				strings.Count(code, sqlgen.Qualify(sqlgen.DefaultSchema, sqlgen.DefaultTable))+
+					strings.Count(code, sqlgen.Qualify(sqlgen.DefaultSchema, sqlgen.HorizonTable(sqlgen.DefaultTable))),
 				"the table is always qualified and quoted: %s", line)
 		}
 	}
@@ -73,7 +74,7 @@ func TestSQLForOtherNames(t *testing.T) {
 	steps, err := SQL(&Config{Schema: `My "schema"`, Table: `x"; drop table y; --`})
 	require.NoError(t, err)
 	for _, m := range steps {
-		require.Contains(t, m.Up, `"My ""schema"""."x""; drop table y; --"`)
+		require.Regexp(t, `"My ""schema"""\."x""; drop table y; --(_horizon)?"`, m.Up)
 		require.NotContains(t, m.Up+m.Down, sqlgen.DefaultTable)
 	}
 }

@@ -33,9 +33,9 @@ const oldestServer = 140000
 //
 // It does not see what happens outside that session: whether a failover goes to a standby that lags behind, and so loses
 // acknowledged messages, effect and record together; whether the disk keeps what it was told to flush; or what another role
-// may do. Nor does it look at the table of [Config.Former], or try a claim: further columns and constraints of a table made
-// by hand show at the first message, and what the sweeper, Forget, leases, fingerprints and results need beyond that, when
-// they are used. The command txidem doctor looks at more.
+// may do. Of the table of [Config.Former] it checks only the columns. It does not try a claim: further columns and
+// constraints of a table made by hand show at the first message, and what the sweeper, Forget, leases, fingerprints and
+// results need beyond that, when they are used. The command txidem doctor looks at more.
 func (g *Guard) Check(ctx context.Context) error {
 	if err := g.ready(); err != nil {
 		return err

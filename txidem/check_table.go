@@ -8,6 +8,8 @@ import (
 	"strings"
 
 	"github.com/jackc/pgx/v5"
+
+	"github.com/txidem/txidem-go/internal/sqlgen"
 )
 
 func (g *Guard) tableName() string { return fmt.Sprintf("table %q.%q", g.cfg.Schema, g.cfg.Table) }
@@ -65,9 +67,7 @@ func (g *Guard) checkTable(ctx context.Context, ask asker, found *findings) (the
 	})
 	switch {
 	case errors.Is(err, pgx.ErrNoRows):
-		*found = append(*found, &CheckError{Name: "table", kind: ErrNoTable, Problem: fmt.Sprintf(
-			"%s does not exist: apply the migrations to schema %q, or correct Schema and Table", g.tableName(), g.cfg.Schema)})
-		return false, nil
+		return false, g.missingTable(ctx, ask, found)
 	case err != nil:
 		return false, err
 	case !t.isTable:
@@ -75,9 +75,26 @@ func (g *Guard) checkTable(ctx context.Context, ask asker, found *findings) (the
 			g.cfg.Schema, g.cfg.Table)
 		return false, nil
 	}
+	if advice, err := g.phpAdvice(ctx, ask, g.cfg.Table); err != nil || advice != "" {
+		found.add(advice != "", "column", "%s", advice)
+		return false, err
+	}
 	g.checkRecords(t, found)
 	g.checkRights(t, found)
-	return true, nil
+	if t.usage {
+		err = g.detectHorizons(ctx, ask)
+	}
+	return true, err
+}
+
+func (g *Guard) missingTable(ctx context.Context, ask asker, found *findings) error {
+	problem := fmt.Sprintf("%s does not exist: apply the migrations to schema %q, or correct Schema and Table", g.tableName(), g.cfg.Schema)
+	advice, err := g.phpAdvice(ctx, ask, sqlgen.DefaultPHPTable)
+	if advice != "" {
+		problem += "; " + advice
+	}
+	*found = append(*found, &CheckError{Name: "table", kind: ErrNoTable, Problem: problem})
+	return err
 }
 
 // checkRecords looks at what keeps records, and keeps them apart.

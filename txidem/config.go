@@ -64,7 +64,8 @@ type Config struct {
 	// Retention is how long a record makes a duplicate, by the server's clock and from the claim that processed the message.
 	// After that it has expired: a message delivered again is processed again, whether or not [Guard.Sweep] has removed the
 	// record by then. It has to outlast the last redelivery that the broker can make, see [RetentionFloor]. A longer one,
-	// set later, brings nothing back that was removed under the shorter one. Rounded up to a second. Default 0: for ever.
+	// set later, brings nothing back that was removed under the shorter one; with version 4 of package migrations, such
+	// a message is rejected with ErrTooOld if its time is known. Rounded up to a second. Default 0: for ever.
 	Retention time.Duration
 
 	// Floor is what Retention has to outlast: a shorter one is refused, with the sum written out. Without a Retention it has
@@ -75,9 +76,9 @@ type Config struct {
 	Layout Layout
 
 	// Former is another table, in the same schema, from which this one takes over: with [LayoutPartitioned] the plain one,
-	// with [LayoutPlain] that of BabelQueue. A record in either makes a duplicate, and each new one is made in both, so that
-	// instances that know of the move work beside others that do not. Not together with RunTooOld. See [Guard.Move].
-	// Default: none.
+	// with [LayoutPlain] that of BabelQueue's Go or PHP store. A record in either makes a duplicate, and each new one is made
+	// in both, so that instances that know of the move work alongside others that do not. Not together with RunTooOld or
+	// leases. See [Guard.Move]. Default: none.
 	Former string
 
 	// MessageTime returns when a message was made, where its id says so: [TimeOfUUIDv7] and [TimeOfULID] are for that.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/txidem/txidem-go/internal/handlertx"
 	"github.com/txidem/txidem-go/internal/pgerr"
+	"github.com/txidem/txidem-go/internal/sqlgen"
 )
 
 // The errors of this package, for errors.Is. An error that the handler returned comes back as it is, or first in a chain.
@@ -43,8 +44,8 @@ var (
 	// nothing of what it queued in a pipeline.
 	ErrNoRecord = errors.New("txidem: claim made no record")
 
-	// ErrTooOld is returned when the message was made longer ago than [Config.Retention] and there is no record of it:
-	// whether it was processed before cannot be told any more. The handler did not run. Not [Retryable]. See
+	// ErrTooOld is returned when the message has no record and is older than [Config.Retention], or than records that were
+	// removed under a shorter retention: it may have been processed before. The handler did not run. Not [Retryable]. See
 	// [Config.RunTooOld].
 	ErrTooOld = Permanent(errors.New("txidem: the message is older than the retention, and may have been processed before: " +
 		"park it, and use Replay if it is to run"))
@@ -54,9 +55,9 @@ var (
 	ErrNoMessageTime = Permanent(errors.New("txidem: the time of the message is not known, and the table is partitioned " +
 		"by it: set Config.MessageTime, or give the time by TimeOf"))
 
-	// ErrNoPartition is returned when the table has no partition for the time of the message. The handler did not run. For a
-	// time ahead, run Maintain of package migrations, and have the message redelivered. For one before the first partition
-	// none is made any more: the first run of Maintain has to know the longest retention.
+	// ErrNoPartition is returned when the table has no partition for the time of the message. The handler did not run. Run
+	// Maintain of package migrations. It is [Retryable], unless the message is more than two days old and precedes the first
+	// partition: only the first run of Maintain creates those, so it has to know the longest retention.
 	ErrNoPartition = errors.New("txidem: there is no partition for the time of the message")
 
 	// ErrFromFuture is returned when the time of the message is more than five minutes ahead of the server's clock: its
@@ -85,6 +86,9 @@ var (
 	// has claimed it already. It is never a duplicate: the work is not committed yet.
 	ErrAlreadyClaimed = handlertx.Misuse("txidem: message already claimed in this transaction")
 )
+
+// errSwept is ErrTooOld for a message that is within this Guard's retention.
+var errSwept = fmt.Errorf("%w (records of its age were removed under a shorter retention than this instance's)", ErrTooOld)
 
 // IDError says why a message id was refused. errors.Is(err, ErrInvalidID) holds for it.
 type IDError struct {
@@ -134,6 +138,11 @@ func (g *Guard) claimError(ctx context.Context, expired bool, id string, err err
 	if waitedInVain(err) && ctx.Err() == nil {
 		return g.lockedOut(id, err)
 	}
+	if pgerr.HasText(err, sqlgen.SweptText) {
+		swept := g.inFlight(id, "its record was removed during the claim")
+		swept.copy = true // it concerns one message, not its whole batch
+		return swept
+	}
 	return g.explain(ctx, "claim", err)
 }
 
@@ -174,15 +183,18 @@ func (g *Guard) inFlight(id, cause string) *InFlightError {
 
 // explain adds to an error of one of our statements what was being done and, where it is known, the next step.
 func (g *Guard) explain(ctx context.Context, doing string, err error) error {
-	switch state := pgerr.State(err); {
+	state := pgerr.State(err)
+	if state == pgerr.UndefinedTable || state == pgerr.InsufficientRight {
+		g.horizons.Store(0) // it may be about a horizon table, which the next claim can do without
+	}
+	switch {
 	case state == pgerr.UndefinedTable:
 		return g.noTable(err)
 	case state == pgerr.NoSuchKey, state == pgerr.UndefinedColumn:
 		return fmt.Errorf("txidem: %s: %w: not all migrations are applied to %s, or Config.Layout is not that of it, or it was "+
 			"made by hand", doing, err, g.tableName())
 	case state == pgerr.CheckViolation && g.partitioned():
-		return fmt.Errorf("%w: %w: have migrations.Maintain make partitions ahead; those of the past are made by its first "+
-			"run only", ErrNoPartition, err)
+		return g.noPartition(ctx, err)
 	case state == pgerr.InsufficientRight:
 		return fmt.Errorf("txidem: %s: %w: on %s Process needs SELECT and INSERT; a Retention, Forget, Replay, WithSavepoints "+
 			"and leases need DELETE, and the sweeper, leases and results UPDATE", doing, err, g.tableName())

@@ -22,7 +22,7 @@ const MaxFingerprint = 64
 // of being taken for a duplicate. Records and messages without one match all others. At most 64 bytes ([MaxFingerprint]);
 // an empty one is none. It is for one message: the wrappers take [FingerprintOf], and ProcessBatch [WithFingerprints].
 //
-// It needs the columns of version 3 of package migrations, and no [Config.Former].
+// It needs the columns of version 3 of package migrations.
 func WithFingerprint(sum []byte) Option {
 	return option(func(o *options) { o.print, o.printOf = sum, nil })
 }

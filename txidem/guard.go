@@ -27,8 +27,10 @@ type Guard struct {
 	db       DB
 	sqlDB    *sql.DB // in place of db, for a Guard of NewSQL
 	cfg      Config
-	sql      sqlgen.Statements
-	special  map[kind]*sqlgen.Statements // sql for other kinds of messages
+	sql      sqlgen.Statements // for ordinary messages; see statements
+	special  statementCache
+	horizons atomic.Int64               // the sqlgen.Horizons that are known to be readable
+	former   atomic.Pointer[tableShape] // nil until detectFormer has found the table
 	leases   sqlgen.Leases
 	results  sqlgen.Results
 	roles    handlertx.RoleSwitch // for storing results
@@ -77,7 +79,7 @@ func newGuard(cfg *Config) (*Guard, error) {
 		implicit: c.TxOptions == pgx.TxOptions{} && c.Layout != LayoutDistributed, // Citus is told by BEGIN
 		cfg:      c,
 		sql:      sqlgen.New(c.table()),
-		special:  c.special(),
+		special:  statementCache{byKind: map[kind]*sqlgen.Statements{}},
 		leases:   sqlgen.NewLeases(c.table()),
 		results:  sqlgen.NewResults(c.table()),
 		consumer: c.Consumer,

@@ -2,9 +2,7 @@ package txidem
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"time"
 
 	"github.com/txidem/txidem-go/internal/handlertx"
 	"github.com/txidem/txidem-go/internal/sqlgen"
@@ -22,14 +20,14 @@ const (
 	// every message, see [Config.MessageTime], and two messages with one id and different times are two.
 	LayoutPartitioned
 
-	// LayoutBabelQueue is the table that the Go and PHP consumers of BabelQueue fill, as it is: message_id, created_at,
+	// LayoutBabelQueue is the table that the Go consumers of BabelQueue fill, as it is: message_id, created_at,
 	// expires_at, with the name babelqueue_idempotency unless [Config.Table] has another one. Their records are duplicates
 	// here, and those made here are duplicates to them, until the expires_at that each record was given; so a fleet can
 	// change to this package one instance at a time. The table has no consumer: it is for one role, and a second one whose
 	// messages have the same ids needs a table of its own. It has the database's collation: after an upgrade of the
 	// operating system's locales its index has to be built anew, which [Guard.Check] looks at. There are no leases,
 	// fingerprints and results in it, which are refused with [ErrMisuse]. See [Config.Former] for the way to a table of this
-	// package.
+	// package, which is also how to keep the records of BabelQueue's PHP store: its table is different.
 	LayoutBabelQueue
 
 	// LayoutDistributed is a table of [LayoutPlain] that Citus has distributed by message_id, for more records than one
@@ -61,12 +59,12 @@ func (c Config) validateLayout() error {
 
 func (g *Guard) partitioned() bool { return g.cfg.Layout == LayoutPartitioned }
 
-// extended says why a record can have no lease, fingerprint or result.
+// extended returns an error if the layout does not support a feature: "leases", "fingerprints" or "results".
 func (g *Guard) extended(what string) error {
 	switch {
 	case g.cfg.Layout == LayoutBabelQueue:
 		return handlertx.Setup("txidem: " + what + " have no room in LayoutBabelQueue: use a table of txidem's own")
-	case g.cfg.Former != "":
+	case g.cfg.Former != "" && what == "leases":
 		return handlertx.Setup("txidem: " + what + " do not go with Config.Former: use them when the move is over")
 	default:
 		return nil
@@ -76,19 +74,9 @@ func (g *Guard) extended(what string) error {
 // table is what the statements are rendered for.
 func (c Config) table() sqlgen.Table {
 	return sqlgen.Table{
-		Schema: c.Schema, Name: c.Table, Former: c.Former, Retention: c.Retention,
+		Schema: c.Schema, Name: c.Table, Former: c.Former, Retention: c.Retention, Recent: c.recent(),
 		Partitioned: c.Layout == LayoutPartitioned, BabelQueue: c.Layout == LayoutBabelQueue, Distributed: c.Layout == LayoutDistributed,
 	}
-}
-
-// lasting marks a failure that no redelivery helps: for a message of days ago there will be no partition, since Maintain
-// makes those of the past in its first run only. The client's clock is good enough for that.
-func lasting(m *message, err error) error {
-	const days = 48 * time.Hour
-	if errors.Is(err, ErrNoPartition) && time.Since(m.made) > days {
-		return Permanent(err)
-	}
-	return err
 }
 
 // partitionQuery returns from when to when there are partitions, and whether that ends too soon, or begins too late for the
@@ -121,19 +109,4 @@ func (g *Guard) checkPartitions(ctx context.Context, ask asker, found *findings)
 			"table anew while it is empty", g.tableName(), first)
 		return err
 	})
-}
-
-// checkFormer looks whether claims will find the former table.
-func (g *Guard) checkFormer(ctx context.Context, ask asker, found *findings) error {
-	if g.cfg.Former == "" {
-		return nil
-	}
-	return ask.row(ctx, "SELECT to_regclass($1::text) IS NULL", []any{sqlgen.Qualify(g.cfg.Schema, g.cfg.Former)},
-		func(row scanner) error {
-			var missing bool
-			err := row.Scan(&missing)
-			found.add(missing, "former", "the table %q.%q, which is Former, does not exist: every claim fails", g.cfg.Schema,
-				g.cfg.Former)
-			return err
-		})
 }

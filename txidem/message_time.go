@@ -28,10 +28,10 @@ func TimeOf[M any](f func(M) time.Time) Option {
 	return option(func(o *options) { o.timeOf = f })
 }
 
-// timeOf returns when a message was made, in the microseconds that PostgreSQL keeps, or the zero time when that is not known
-// or does not matter. Where it is a part of the key it has to be known.
+// timeOf returns when a message was made, in the microseconds that PostgreSQL keeps, or the zero time when that is not known.
+// Where it is a part of the key it has to be known.
 func (g *Guard) timeOf(id string, made time.Time) (time.Time, error) {
-	if id == "" || g.cfg.Retention == 0 && !g.partitioned() {
+	if id == "" {
 		return time.Time{}, nil
 	}
 	if made.IsZero() && g.cfg.MessageTime != nil {

@@ -17,11 +17,12 @@ import (
 // message is what is to be claimed, and what is known of it.
 type message struct {
 	id       string
-	made     time.Time // by its producer; zero where that is not known, or does not matter
+	made     time.Time // by its producer; zero where that is not known
 	print    []byte    // the fingerprint of what is in it; nil where there is none
 	stale    time.Time // the time of a record that is to give way to the claim; zero: there is none
 	ours     bool      // a claim of this delivery was answered, and had made the record
 	late     bool      // it is too old, and runs all the same
+	aged     bool      // the server has found it old enough to need the horizon
 	leased   bool      // it is claimed for a lease
 	replayed bool      // it runs whether or not it was processed
 	missed   int       // claims that made no record, and found none
@@ -29,34 +30,12 @@ type message struct {
 	own      [2]any    // room for what claims returns
 }
 
-// kind is what the statements about a message depend on, beside the table.
-type kind struct{ printed, leased bool }
-
-// special renders the statements for all kinds of messages but the ordinary one.
-func (c Config) special() map[kind]*sqlgen.Statements {
-	all := map[kind]*sqlgen.Statements{}
-	for _, k := range []kind{{true, false}, {false, true}, {true, true}} {
-		t := c.table()
-		t.Fingerprints, t.Held = k.printed, k.leased
-		s := sqlgen.New(t)
-		all[k] = &s
-	}
-	return all
-}
-
-// statements returns those for the message.
-func (g *Guard) statements(m *message) *sqlgen.Statements {
-	if m.print == nil && !m.leased {
-		return &g.sql
-	}
-	return g.special[kind{m.print != nil, m.leased}]
-}
-
 // claims returns the statements that claim the message, and the parameters of their own.
 func (g *Guard) claims(m *message) (*sqlgen.Claims, []any) {
-	claim, own := &g.statements(m).Claim, m.own[:0]
+	sql := g.statements(m)
+	claim, own := &sql.Claim, m.own[:0]
 	if m.timed() {
-		claim = &g.statements(m).ClaimTimed
+		claim = &sql.ClaimTimed
 	}
 	if g.partitioned() || m.timed() {
 		own = append(own, m.made)
@@ -70,14 +49,18 @@ func (g *Guard) claims(m *message) (*sqlgen.Claims, []any) {
 // clearing returns the arguments of the statement that makes room for the claim, which goes before it in the same
 // transaction, and waits as long for a copy in flight. There are none when there is nothing to be cleared.
 func (g *Guard) clearing(m *message, wait any) []any {
-	switch {
-	case m.stale.IsZero():
+	if m.stale.IsZero() {
 		return nil
-	case g.partitioned():
-		return []any{m.id, g.consumer, wait, m.made, m.stale}
-	default:
-		return []any{m.id, g.consumer, wait, m.stale}
 	}
+	args := []any{m.id, g.consumer, wait}
+	if g.partitioned() {
+		args = append(args, m.made)
+	}
+	args = append(args, m.stale)
+	if g.cfg.Former != "" {
+		args = append(args, m.replayed)
+	}
+	return args
 }
 
 // timed reports whether the time of the message is to be compared with the server's clock. Once a claim was ours it was in
@@ -86,9 +69,10 @@ func (m *message) timed() bool { return !m.made.IsZero() && !m.late && !m.ours &
 
 // looks returns the statements that look at the record of the message, and the parameters of their own.
 func (g *Guard) looks(m *message) (*sqlgen.Looks, []any) {
-	look, own := &g.statements(m).Look, m.own[:0]
+	sql := g.statements(m)
+	look, own := &sql.Look, m.own[:0]
 	if m.timed() {
-		look = &g.statements(m).LookTimed
+		look = &sql.LookTimed
 	}
 	if g.partitioned() || m.timed() {
 		own = append(own, m.made)
@@ -118,6 +102,14 @@ type record struct {
 
 // scanner is the one method that a row of pgx and one of database/sql share.
 type scanner interface{ Scan(dest ...any) error }
+
+// into returns a function that scans a row into dest.
+func into(dest ...any) func(scanner) error {
+	return func(row scanner) error { return row.Scan(dest...) }
+}
+
+// scanNothing reads a row of two texts that nobody needs.
+func scanNothing(row scanner) error { return row.Scan(new(string), new(string)) }
 
 // scanRecord reads a row of a look. first is where the columns before those of a record go. Without a row there is none.
 func scanRecord(row scanner, first ...any) (r record, err error) {
@@ -163,8 +155,10 @@ func (g *Guard) verdict(found record, m *message, before history) (Outcome, erro
 	cleared := m.stale // before the claim that made no record
 	m.stale, m.server = time.Time{}, found.server
 	switch {
+	case g.needsHorizon(found, m):
+		return 0, errClaimAgain
 	case found.state == sqlgen.RecordHeld && !found.expired.IsZero():
-		return 0, g.giveWay(found, m, cleared)
+		return 0, g.takeOver(found, m, cleared, before)
 	case found.state == sqlgen.RecordHeld:
 		return 0, &InFlightError{ID: m.id, Consumer: g.cfg.Consumer, Cause: "somebody holds it, and has not processed it"}
 	case found.state == sqlgen.RecordOurs:
@@ -208,8 +202,8 @@ func (g *Guard) unrecorded(found record, m *message, before history) error {
 	return errClaimAgain
 }
 
-// outOfTime refuses a message whose time is outside the retention. Where it may run all the same, it goes on as one whose
-// time is not known.
+// outOfTime refuses a message whose time is outside the retention or behind the horizon. Where it may run all the same, it
+// goes on as one whose time is not known.
 func (g *Guard) outOfTime(found record, m *message) error {
 	switch {
 	case m.late, m.replayed:
@@ -218,8 +212,10 @@ func (g *Guard) outOfTime(found record, m *message) error {
 		return g.keyed(ErrFromFuture, m.id)
 	case found.clock == sqlgen.TimeTooOld && !g.cfg.RunTooOld:
 		return g.keyed(ErrTooOld, m.id)
+	case found.clock == sqlgen.TimeSwept && !g.cfg.RunTooOld:
+		return g.keyed(errSwept, m.id)
 	default:
-		m.late = found.clock == sqlgen.TimeTooOld
+		m.late = found.clock == sqlgen.TimeTooOld || found.clock == sqlgen.TimeSwept
 		return nil
 	}
 }
@@ -228,13 +224,26 @@ func (g *Guard) outOfTime(found record, m *message) error {
 // message's own time is known and is within the retention, it was processed within it too, by a clock that was a little
 // ahead: it is a duplicate, unless it was made after the record, for another message of this id.
 func (g *Guard) expired(found record, m *message, cleared time.Time) (Outcome, error) {
-	if err := g.outOfTime(found, m); err != nil {
-		return 0, err
-	}
-	if m.timed() && !m.made.After(found.expired.Add(sqlgen.FutureTolerance)) {
+	retained := g.cfg.Retention > 0 && m.timed() && (found.clock == sqlgen.TimeFits || found.clock == sqlgen.TimeSwept)
+	switch {
+	case !retained || m.made.After(found.expired.Add(sqlgen.FutureTolerance)):
+		if err := g.outOfTime(found, m); err != nil {
+			return 0, err
+		}
+		return 0, g.giveWay(found, m, cleared)
+	case found.other:
+		return 0, g.keyed(ErrFingerprintMismatch, m.id)
+	default:
 		return Duplicate, nil
 	}
-	return 0, g.giveWay(found, m, cleared)
+}
+
+// takeOver decides about a message whose lease has ended. If no claim accepts its time, the lease counts as no record.
+func (g *Guard) takeOver(found record, m *message, cleared time.Time, before history) error {
+	if m.timed() && found.clock != sqlgen.TimeFits {
+		return g.unrecorded(found, m, before)
+	}
+	return g.giveWay(found, m, cleared)
 }
 
 // giveWay has the next claim clear the record first, in its own transaction. One that is still there after that is kept by

@@ -66,7 +66,8 @@ func WithFingerprintFallback(matches func(result []byte) bool) Option {
 // and deferred triggers still see fn's role. A role set inside a database function is detected when the Guard is first denied
 // the write, and that delivery runs fn again.
 //
-// ProcessResult needs the columns of version 3 of package migrations, UPDATE on the table, and no [Config.Former].
+// ProcessResult needs the columns of version 3 of package migrations, and UPDATE on the table. During a move to a
+// partitioned table, it needs both on [Config.Former] too.
 func ProcessResult[R any](
 	ctx context.Context, g *Guard, id string, fn func(context.Context, pgx.Tx) (R, error), opts ...Option,
 ) (R, Outcome, error) {

@@ -3,6 +3,7 @@ package txidem
 import (
 	"context"
 	"fmt"
+	"log/slog"
 	"math/rand/v2"
 	"time"
 )
@@ -27,7 +28,7 @@ type SweepOptions struct {
 	Progress func(SweepProgress)
 
 	// Report is told about each sweep of [Guard.RunSweeper], the last one included, by its goroutine. Sweep does not call
-	// it. Default none: then nobody hears of an error.
+	// it. Default: errors are logged to [slog.Default].
 	Report func(SweepResult, error)
 }
 
@@ -44,7 +45,7 @@ type SweepResult struct {
 	Deleted int64
 
 	// Unconfirmed is how many more it may have removed: the connection broke while the COMMIT of their step was on its way.
-	// Those that are still there are left to the next sweep.
+	// Sweep leaves those that are still there to the next sweep; ForgetBetween goes back for them.
 	Unconfirmed int64
 
 	// Next is where to go on, for [SweepOptions.From], after a sweep that did not come to the end of the table; otherwise 0.
@@ -55,10 +56,11 @@ type SweepResult struct {
 }
 
 // Sweep removes the expired records of this Guard's consumer, once through the table: those of messages that were processed
-// longer ago than [Config.Retention], five minutes, and the time that a claim may take ([Config.InFlightWait] and a second),
-// by the server's clock. The five minutes are for messages whose own time was ahead of it. Leases that ended as long ago go
-// with them. What another program holds without an end (see [ErrInFlight]), and the records of other consumers, stay. It only
-// makes room: no delivery ends in another way because of it.
+// longer ago than [Config.SweepAge], by the server's clock. Leases that ended as long ago go with them. What another program
+// holds without an end (see [ErrInFlight]), and the records of other consumers, stay.
+//
+// With version 4 of package migrations, and SELECT, INSERT and UPDATE on its horizon table, Sweep records how far it has
+// swept. Instances with a longer Retention then reject older messages with [ErrTooOld] instead of running them again.
 //
 // It goes by small steps, each a transaction of its own, and takes one connection of the pool while it goes. A delivery that
 // meets a record which is being removed waits for one step at most, and a record that a delivery has locked is passed over.
@@ -99,7 +101,7 @@ func (o SweepOptions) validate() error {
 // waits for every, a tenth more or less, so that replicas that started together do not stay together. Run it in each of
 // them: one sweeps, and another takes over when that one is gone.
 //
-// It survives errors, which [SweepOptions.Report] is told. After one, and after [SweepOptions.MaxTime], the next sweep goes
+// It survives errors, which go to [SweepOptions.Report]. After one, and after [SweepOptions.MaxTime], the next sweep goes
 // on where the last one has stopped. Refused at once are an every that is not positive, and what [Guard.Sweep] refuses.
 func (g *Guard) RunSweeper(ctx context.Context, every time.Duration, o SweepOptions) error {
 	if every <= 0 {
@@ -112,6 +114,8 @@ func (g *Guard) RunSweeper(ctx context.Context, every time.Duration, o SweepOpti
 		result, err := g.Sweep(ctx, o)
 		if o.Report != nil {
 			o.Report(result, err)
+		} else if err != nil && ctx.Err() == nil {
+			slog.ErrorContext(ctx, "txidem: sweep failed", "consumer", g.cfg.Consumer, "table", g.cfg.Table, "error", err)
 		}
 		o.From = result.Next
 		if !sleep(ctx, every-every/10+rand.N(every/5+1)) { //nolint:gosec // jitter, not a secret

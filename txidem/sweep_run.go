@@ -10,11 +10,9 @@ import (
 	"github.com/txidem/txidem-go/internal/sqlgen"
 )
 
-// A step is as many blocks as take between half of stepTime and all of it. It begins with firstStep, and never has more
-// than maxStep: where nothing has expired a step is quick, and the next one may meet blocks that are full of expired
-// records, which takes ten times as long.
+// The size of a step in blocks. It has a limit because a step is quick where nothing has expired, and the next one may meet
+// blocks full of expired records, which takes ten times as long.
 const (
-	stepTime  = 50 * time.Millisecond
 	firstStep = 16
 	maxStep   = 512
 )
@@ -28,19 +26,19 @@ const stepIdle = 5 * time.Second
 // errSweeping: another sweep is at work.
 var errSweeping = errors.New("txidem: another sweep is at work")
 
-// sweep is one sweep on its way through the table.
+// sweep is the blockJob of Guard.Sweep and Guard.ForgetBetween.
 type sweep struct {
-	g       *Guard
-	options SweepOptions
-	sql     sqlgen.Sweep
-	table   string // quoted
-	which   []any  // the arguments of the condition
-	doing   string // sweeps that do the same are one at a time
-	blocks  int64  // of the table when the sweep began
-	size    int64  // blocks of the next step
-	maxSize int64
-	failed  time.Time // the last time that a transaction did, the zero value for never
-	result  SweepResult
+	walker
+	g      *Guard
+	report func(SweepProgress)
+	sql    sqlgen.Sweep
+	table  string    // quoted
+	which  []any     // the arguments of the condition
+	doing  string    // sweeps that do the same are one at a time
+	expiry bool      // it removes expired records; otherwise the messages are meant to run again
+	began  int64     // by the server's clock, in microseconds since 1970
+	failed time.Time // the last time that a transaction did, the zero value for never
+	result SweepResult
 }
 
 // newSweep makes a sweep of expired records. It leaves those that a claim may need which is waiting: that has compared the
@@ -51,11 +49,9 @@ func (g *Guard) newSweep(o SweepOptions) *sweep {
 
 // removing makes a sweep of the records that meet a condition.
 func (g *Guard) removing(doing string, o SweepOptions, condition string, which ...any) *sweep {
-	if o.Pause == 0 {
-		o.Pause = DefaultSweepPause
-	}
 	return &sweep{
-		g: g, options: o, result: SweepResult{Next: o.From}, doing: doing,
+		walker: walker{pause: o.Pause, maxTime: o.MaxTime, next: o.From, size: firstStep, maxSize: maxStep},
+		g:      g, report: o.Progress, doing: doing, expiry: condition == sqlgen.Expired,
 		sql:   sqlgen.NewSweep(g.cfg.table(), condition),
 		table: sqlgen.Qualify(g.cfg.Schema, g.cfg.Table),
 		which: which,
@@ -65,6 +61,7 @@ func (g *Guard) removing(doing string, o SweepOptions, condition string, which .
 // finish runs the sweep and explains its end.
 func (s *sweep) finish(ctx context.Context) (SweepResult, error) {
 	err := s.run(ctx)
+	s.result.Next = s.next
 	switch {
 	case errors.Is(err, errSweeping):
 		s.result.Busy, err = true, nil
@@ -78,25 +75,43 @@ func (s *sweep) finish(ctx context.Context) (SweepResult, error) {
 
 // run makes steps until the end of the table, or of the time.
 func (s *sweep) run(ctx context.Context) error {
-	start := time.Now()
-	if err := s.measure(ctx); err != nil {
+	if err := s.read(ctx, func(ask asker) error { return s.prepare(ctx, ask) }); err != nil {
 		return err
 	}
-	for pause := time.Duration(0); ; pause = s.options.Pause {
-		if err := s.step(ctx, pause); err != nil {
-			return err
-		}
-		if s.options.Progress != nil {
-			s.options.Progress(SweepProgress{Scanned: s.result.Next, Blocks: s.blocks, Deleted: s.result.Deleted})
-		}
-		if s.result.Next >= s.blocks {
-			s.result.Next = 0
-			return nil
-		}
-		if s.options.MaxTime > 0 && time.Since(start) >= s.options.MaxTime {
-			return nil
-		}
+	remaining, err := s.walk(ctx, s)
+	if remaining > 0 {
+		return fmt.Errorf("%w: other transactions keep %d of the records locked: repeat the call when they have ended", ErrInFlight, remaining)
 	}
+	return err
+}
+
+func (s *sweep) prepare(ctx context.Context, ask asker) error {
+	if err := ask.row(ctx, sqlgen.Now, nil, into(&s.began)); err != nil {
+		return err
+	}
+	return s.measure(ctx, ask, s.table)
+}
+
+func (s *sweep) progress() {
+	if s.report != nil {
+		s.report(SweepProgress{Scanned: s.next, Blocks: s.blocks, Deleted: s.result.Deleted})
+	}
+}
+
+// missed leaves expired records to the next sweep, since they only take up space.
+func (s *sweep) missed(ctx context.Context) (rowsByBlock, error) {
+	missed := rowsByBlock{}
+	if s.expiry {
+		return missed, nil
+	}
+	return missed, s.read(ctx, func(ask asker) error {
+		return ask.all(ctx, s.sql.Remaining, append([]any{fromMicros(s.began), s.g.consumer}, s.which...), func(row scanner) error {
+			var block, rows int64
+			err := row.Scan(&block, &rows)
+			missed[block] = rows
+			return err
+		})
+	})
 }
 
 // withRetry notes when fn has failed.
@@ -110,38 +125,31 @@ func (s *sweep) withRetry(ctx context.Context, fn func(on session) error) error 
 	})
 }
 
-// measure asks how large the table is. A step takes its range of blocks from every partition.
-func (s *sweep) measure(ctx context.Context) error {
-	var tables int64
-	err := s.withRetry(ctx, func(on session) error {
+// read runs fn in a transaction that has the sweep's lock and no statement timeout.
+func (s *sweep) read(ctx context.Context, fn func(asker) error) error {
+	return s.withRetry(ctx, func(on session) error {
 		return on.transact(ctx, func(ask asker) error {
 			if err := s.lock(ctx, ask, s.g.cfg.InFlightWait, 0); err != nil {
 				return err
 			}
-			return ask.row(ctx, s.sql.Size, []any{s.table}, func(row scanner) error { return row.Scan(&s.blocks, &tables) })
+			return fn(ask)
 		})
 	})
-	s.maxSize = max(maxStep/max(tables, 1), 1)
-	s.size = min(firstStep, s.maxSize)
-	return err
 }
 
-// step removes the expired records of the next blocks. Those of a COMMIT without an answer are not asked for: what may be
-// left of them is for the next sweep.
-func (s *sweep) step(ctx context.Context, pause time.Duration) error {
-	r := removal{from: s.result.Next, to: min(s.result.Next+s.size, s.blocks)}
+// step does not resolve a COMMIT of unknown outcome: the records that it may have left are missed ones.
+func (s *sweep) step(ctx context.Context, blocks blockRange, pause time.Duration) (time.Duration, error) {
+	r := removal{blockRange: blocks}
 	err := s.withRetry(ctx, func(on session) error { return s.try(ctx, on, &r, pause) })
-	if errors.Is(err, ErrCommitUnknown) {
+	switch {
+	case errors.Is(err, ErrCommitUnknown):
 		s.result.Unconfirmed += r.records
-		r.records, err = 0, nil
+	case err != nil:
+		return 0, err
+	default:
+		s.result.Deleted += r.records
 	}
-	if err != nil {
-		return err
-	}
-	s.result.Deleted += r.records
-	s.result.Next = r.to
-	s.adapt(r.took)
-	return nil
+	return r.took, nil
 }
 
 // try makes one attempt at a step, or two where a row is locked: the second passes over it. Only the second reads the range
@@ -152,26 +160,16 @@ func (s *sweep) try(ctx context.Context, on session, r *removal, pause time.Dura
 		return err
 	}
 	if s.g.distributed() {
-		return nil // Citus cannot pass over a row: the next sweep will find all of them
+		return nil // Citus cannot pass over a row: the whole range is missed
 	}
 	return on.write(ctx, func(ask asker) error { return s.removeFree(ctx, ask, r) })
 }
 
-// adapt makes the next step larger or smaller.
-func (s *sweep) adapt(took time.Duration) {
-	switch {
-	case took > stepTime:
-		s.size = max(s.size/2, 1)
-	case took < stepTime/2:
-		s.size = min(s.size*2, s.maxSize)
-	}
-}
-
 // removal is what one step does.
 type removal struct {
-	from, to int64 // blocks
-	records  int64
-	took     time.Duration
+	blockRange
+	records int64
+	took    time.Duration
 }
 
 // remove waits for the pause with the lock in hand, so that no other sweep comes in between two steps, and then removes. A
@@ -223,12 +221,10 @@ func (s *sweep) delete(ctx context.Context, ask asker, query string, r *removal)
 			return err
 		}
 	}
-	var ms float64
-	args := append([]any{firstOf(r.from), firstOf(r.to), s.g.cfg.Consumer}, s.which...)
-	err := ask.row(ctx, query, args, func(row scanner) error { return row.Scan(&r.records, &ms) })
-	r.took = time.Duration(ms * float64(time.Millisecond))
-	return err
+	var horizon *int64
+	err := ask.row(ctx, query, append(r.args(s.g.consumer), s.which...), into(&r.records, (*int64)(&r.took), &horizon))
+	if err != nil || !s.expiry {
+		return err
+	}
+	return s.g.advanceHorizon(ctx, ask, horizon)
 }
-
-// firstOf is a tid that comes before those of a block and after those of the blocks before.
-func firstOf(block int64) string { return fmt.Sprintf("(%d,0)", block) }

@@ -29,7 +29,7 @@ type meeting struct {
 }
 
 // versionsMeet delivers messages to a worker of one version while one of the other is in the handler of each: in every way,
-// on a table of version 2 and on one of version 3, and also where there is a record that has expired.
+// on a table of version 2 and on one of version 4, and also where there is a record that has expired.
 func versionsMeet(t *testing.T, programs map[string]string, first, second string) {
 	t.Helper()
 	db := testdb.New(t)
@@ -38,7 +38,7 @@ func versionsMeet(t *testing.T, programs map[string]string, first, second string
 		first:  func() *workerProcess { return startProgram(t, exec.Command(programs[first]), db.DSN(), first) },
 		second: startProgram(t, exec.Command(programs[second]), db.DSN(), second),
 	}
-	for _, version := range []int{2, 3} {
+	for _, version := range []int{2, 4} {
 		for _, way := range ways {
 			m.deliver(way, false)
 			m.deliver(way, true)
@@ -104,6 +104,8 @@ func formerTable(t *testing.T, db *testdb.DB) *pgx.Conn {
 	t.Helper()
 	prepare(t, db.DSN())
 	side := connect(t, db.DSN())
+	_, err := migrations.Down(t.Context(), side, nil)
+	require.NoError(t, err)
 	report, err := migrations.Down(t.Context(), side, nil)
 	require.NoError(t, err)
 	require.Equal(t, 2, report.To)

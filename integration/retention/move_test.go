@@ -9,7 +9,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/txidem/txidem-go/integration/harness/fixture"
-	"github.com/txidem/txidem-go/integration/harness/need"
 	"github.com/txidem/txidem-go/migrations"
 	"github.com/txidem/txidem-go/txidem"
 )
@@ -76,7 +75,6 @@ func TestMoveToPartitions(t *testing.T) {
 // A move goes on where it was stopped, passes over what has expired, and counts what has no time or no partition.
 func TestMoveInParts(t *testing.T) {
 	t.Parallel()
-	need.FullRun(t)
 	w := fixture.New(t)
 	moving := newTable(w)
 	g := fixture.NewGuard(t, w.Pool, &moving)

@@ -36,10 +36,10 @@ func TestMigrationUnderLoad(t *testing.T) {
 
 	long := w.Hold(w.Guard, "long")
 	load := deliverAlong(w, 4)
-	migrated := make(chan error, 1)
+	migrated, newest := make(chan error, 1), newestVersion(t)
 	go func() {
 		report, err := migrations.Apply(context.WithoutCancel(t.Context()), owner, &migrations.Config{LockTimeout: time.Hour})
-		if err == nil && report.To != 3 {
+		if err == nil && report.To != newest {
 			err = fmt.Errorf("not migrated: %v", report)
 		}
 		migrated <- err

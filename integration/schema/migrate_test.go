@@ -125,7 +125,7 @@ func TestMigrationStepBehindALock(t *testing.T) {
 	cfg := &migrations.Config{LockTimeout: 50 * time.Millisecond}
 	holder, err := w.Pool.Begin(t.Context())
 	require.NoError(t, err)
-	_, err = holder.Exec(t.Context(), `LOCK TABLE txidem_messages IN ACCESS SHARE MODE`)
+	_, err = holder.Exec(t.Context(), `LOCK TABLE txidem_messages, txidem_messages_horizon IN ACCESS SHARE MODE`)
 	require.NoError(t, err)
 	_, err = migrations.Down(t.Context(), w.Pool, cfg)
 	fixture.RequireState(t, "55P03", err)
@@ -414,14 +414,31 @@ func TestMigrationHints(t *testing.T) {
 		`and must own table "txidem_messages" to change it`)
 }
 
-// A role that owns the table and may write the versions can take the step back: nothing is made that is there already.
+// A service that calls Apply without the privileges to migrate still starts when only an optional step is missing.
+func TestApplySkipsOptionalStep(t *testing.T) {
+	t.Parallel()
+	w := fixture.New(t)
+	service := w.DB.Pool(t, w.Role("service", `GRANT SELECT ON txidem_messages_migrations TO {role}`))
+	downTo(w, 3, nil)
+	report, err := migrations.Apply(t.Context(), service, nil)
+	require.NoError(t, err)
+	require.Equal(t, 3, report.To)
+	fixture.RequireState(t, "42501", report.Skipped)
+	require.Contains(t, report.String(), "0004_horizon")
+
+	downTo(w, 2, nil)
+	_, err = migrations.Apply(t.Context(), service, nil)
+	fixture.RequireState(t, "42501", err)
+}
+
+// A role that owns the tables and may write the versions can take the step back: nothing is made that is there already.
 func TestDownNeedsNoRightToCreate(t *testing.T) {
 	t.Parallel()
 	w := fixture.New(t)
 	w.MigrateOwn()
 	cfg := &migrations.Config{Schema: "own"}
 	pool := w.DB.Pool(t, w.Role("owner", `GRANT USAGE ON SCHEMA own TO {role}`,
-		`ALTER TABLE own.txidem_messages OWNER TO {role}`,
+		`ALTER TABLE own.txidem_messages OWNER TO {role}`, `ALTER TABLE own.txidem_messages_horizon OWNER TO {role}`,
 		`GRANT SELECT, INSERT, DELETE ON own.txidem_messages_migrations TO {role}`))
 	for range newestVersion(t) {
 		report, err := migrations.Down(t.Context(), pool, cfg)
@@ -667,7 +684,7 @@ func TestOddNames(t *testing.T) {
 			}
 			require.Equal(t, 1, w.Count(`SELECT count(*) FROM txidem_messages`))
 			require.Equal(t, 1+len(oddNames), w.Count(`SELECT count(*) FROM biz`))
-			require.Equal(t, 3+2*len(oddNames), w.Count(`SELECT count(*) FROM pg_class AS c
+			require.Equal(t, 4+3*len(oddNames), w.Count(`SELECT count(*) FROM pg_class AS c
 				JOIN pg_namespace AS n ON n.oid = c.relnamespace
 				WHERE relkind = 'r' AND nspname NOT LIKE 'pg\_%' AND nspname <> 'information_schema'`), "tables")
 			w.DB.Invariant(t)

@@ -192,7 +192,7 @@ func TestRightsOnPartitions(t *testing.T) {
 		require.NotEmpty(t, slices.Concat(report.Created, report.Dropped))
 	}
 	require.Zero(t, w.Count(`SELECT count(*) FROM pg_class WHERE relname LIKE 'messages%' AND relkind IN ('r', 'p')
-		AND relname <> 'messages_migrations' AND relowner <> $1::text::regrole`, quoted))
+		AND relname NOT IN ('messages_migrations', 'messages_horizon') AND relowner <> $1::text::regrole`, quoted))
 
 	claim := strings.ReplaceAll(claimPartitioned, "public.", "own.")
 	_, err = visitor.Exec(t.Context(), claim, "m", fixture.Consumer, 0.0)

@@ -29,17 +29,17 @@ func claim(marks, before, record, final string) string {
 
 // The ways to make a record.
 const (
-	insertOne = `INSERT INTO {table} (message_id{consumer}{time}, {columns}{fingerprint})
+	insertOne = `INSERT INTO {table}{as inserted} (message_id{consumer}{time}, {columns}{fingerprint})
   SELECT $1::text{its consumer}{its time}, {processing}{its fingerprint}{from bounded}{and before}{within}
   ON CONFLICT (message_id{consumer}{time}) DO NOTHING
-  RETURNING {returned}`
+  RETURNING {returned}{recheck}`
 
 	// insertMany claims in the order of the array, so that of two transactions that claim several ids in common one waits
 	// for the other at the first of these, and they cannot deadlock.
-	insertMany = `INSERT INTO {table} (message_id{consumer}{time}, {columns}{fingerprint})
+	insertMany = `INSERT INTO {table}{as inserted} (message_id{consumer}{time}, {columns}{fingerprint})
   SELECT given.id{its consumer}{each time}, {processing}{each fingerprint} FROM {bounded and}{given}{and each before}{all within}
   ON CONFLICT (message_id{consumer}{time}) DO NOTHING
-  RETURNING message_id`
+  RETURNING message_id{recheck}`
 
 	// clearOne waits for a transaction that has changed or removed the row, and looks at it again after that: of several
 	// that try one gets it, and the others find another time, or none.

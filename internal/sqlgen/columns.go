@@ -1,6 +1,9 @@
 package sqlgen
 
-import "strings"
+import (
+	"slices"
+	"strings"
+)
 
 // columns fills in what depends on the columns of the table that a text is about. The places of parameters stay, and so does
 // {table}. Each place is followed by its text, as strings.NewReplacer wants them.
@@ -9,8 +12,12 @@ func (t Table) columns(text string) string {
 	if t.BabelQueue {
 		places = babelQueueTable
 	}
+	if t.php {
+		places = slices.Concat(phpTable, places) // the first text for a place wins
+	}
 	places = append(places[:len(places):len(places)], t.timeColumn()...)
 	places = append(places, t.fingerprintColumn()...)
+	places = append(places, t.ownership()...)
 	places = append(places, t.beforeIt()...)
 	places = append(places, t.onServers()...)
 	places = append(places, t.serverColumns()...)
@@ -28,6 +35,7 @@ var ownTable = []string{
 	"{at}", "processed_at",
 	"{record time}", recordTime,
 	"{end}", recordTime,
+	"{removed at}", "processed_at",
 }
 
 // babelQueueTable is the one that BabelQueue's consumers fill. It has no consumer, so that this parameter is only given its
@@ -41,6 +49,7 @@ var babelQueueTable = []string{
 	"{at}", "created_at",
 	"{record time}", "created_at",
 	"{end}", "expires_at",
+	"{removed at}", "least(created_at, expires_at)",
 }
 
 // processing are the values of the columns that say when a message was processed.
@@ -63,7 +72,7 @@ func (t Table) timeColumn() []string {
 	if !t.Partitioned {
 		return []string{
 			"{time}", "", "{its time}", "", "{each time}", "",
-			"{and time}", "", "{and each time}", "", "{and all times}", "",
+			"{and time}", "", "{and each time}", "", "{and all times}", "", "{and inserted time}", "",
 			"{among}", "message_id = ANY ($1::text[])",
 		}
 	}
@@ -74,6 +83,7 @@ func (t Table) timeColumn() []string {
 		"{each time}", ", given.made",
 		"{and time}", " AND message_time = {made}::timestamptz",
 		"{and each time}", " AND message_time = given.made",
+		"{and inserted time}", " AND message_time = inserted.message_time",
 		"{among}", "(message_id, message_time) IN (SELECT id, made FROM {given})" + amongTimes,
 		"{and all times}", " AND record.message_time = given.made" + amongTimes,
 	}

@@ -29,15 +29,19 @@ type Horizon struct {
 
 // NewHorizon renders the statements for a record table.
 func NewHorizon(schema, table string) Horizon {
-	name := Qualify(schema, HorizonTable(table))
-	r := strings.NewReplacer("{horizon}", name, "{horizon name}", literal(name), "{min age}", interval(MinHorizonAge))
+	render := Table{Schema: schema, Name: table}.names
 	return Horizon{
-		Readable: r.Replace("SELECT " + horizonReadable),
-		Read: r.Replace("SELECT " + micros("max(swept_until)") +
+		Readable: render("SELECT " + horizonReadable),
+		Read: render("SELECT " + micros("max(swept_until)") +
 			" FROM {horizon} WHERE consumer IN ('', $1::text) AND isfinite(swept_until)"),
-		Lock:    r.Replace(lockHorizon),
-		Advance: r.Replace(advanceHorizon),
+		Lock:    render(lockHorizon),
+		Advance: render(strings.ReplaceAll(advanceHorizon, "{min age}", interval(MinHorizonAge))),
 	}
+}
+
+// horizonOf aggregates the processing times of removed records into their horizon, in microseconds since 1970.
+func horizonOf(processed string) string {
+	return micros("max(" + processed + ") FILTER (WHERE isfinite(" + processed + ")) + " + interval(FutureTolerance))
 }
 
 const horizonReadable = `coalesce(has_table_privilege(to_regclass({horizon name}), 'SELECT'), false)`

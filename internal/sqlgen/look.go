@@ -50,25 +50,44 @@ const recordTime = `coalesce(processed_at, ` + leaseEnd + `)`
 // processedMicros is the time of a processed record as a look returns it.
 const processedMicros = `(extract(epoch FROM {at}) * 1000000)::bigint`
 
-// inProgress tells our own uncommitted row from one that another transaction committed: a row that is visible while its
-// transaction is in progress can only be ours. The arithmetic widens the 32-bit xmin to the epoch of the snapshot's xmax,
-// which is right for a row that is not older than two billion transactions: one of the last hour, as each of ours is, since
-// its time is not before the beginning of its transaction. The clocks of a distributed engine may differ by less than that.
-// It is asked for younger records only.
-const inProgress = `txid_status(txid_snapshot_xmax(txid_current_snapshot())
-      - ((txid_snapshot_xmax(txid_current_snapshot()) - record.xmin::text::bigint + 2147483648) & 4294967295)
-      + 2147483648) = 'in progress'`
+// inProgress tells our own uncommitted row from a committed one: a visible row whose transaction is in progress is ours.
+//
+// xmin has 32 bits and a frozen row keeps it, so after a wraparound it can equal any id. Our rows have our transaction's id
+// or, from a savepoint, a later one, so widenedXmin counts forward from that. txid_status fails for an id in the future and
+// is only asked below the snapshot's xmax. Beyond that, {written here} tells a savepoint's row from a frozen one.
+const (
+	inProgress = `CASE WHEN txid_current_if_assigned() IS NULL OR NOT ({maybe ours}) THEN false
+      WHEN ` + xminDistance + ` > 2147483647 THEN false
+      WHEN ` + widenedXmin + `
+        < greatest(txid_snapshot_xmax(txid_current_snapshot()), txid_current_if_assigned() + 1)
+      THEN txid_status(` + widenedXmin + `) = 'in progress'
+      ELSE {written here} END`
+
+	xminDistance = `((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295)`
+	widenedXmin  = `txid_current_if_assigned() + ` + xminDistance
+)
+
+// ownership fills in the times that a record of the running transaction can have. The hour allows for a clock that was set,
+// and for the different clocks of a distributed engine.
+func (t Table) ownership() []string {
+	written := "{at} BETWEEN now() AND statement_timestamp()"
+	if t.Distributed {
+		written = "true"
+	}
+	return []string{
+		"{maybe ours}", "{at} BETWEEN now() - interval '1 hour' AND statement_timestamp() + interval '1 hour'", "{written here}", written,
+	}
+}
 
 // found is the state of a record, and its time if it has expired.
 const found = lookStart + `
     WHEN {at} IS NULL THEN 1
-    WHEN {at} <= now() - interval '1 hour' THEN 2
     WHEN ` + inProgress + ` THEN 3
     ELSE 2 END,
   {expired}`
 
-// clock compares the time of a message with the server's clock.
-const clock = `CASE WHEN given.made < {low} THEN 1 WHEN given.made > {high} THEN 2 ELSE 0 END`
+// clock compares the time of a message with the server's clock and the horizon.
+const clock = `CASE WHEN given.made < {low} THEN 1 WHEN given.made > {high} THEN 2{behind horizon} ELSE 0 END`
 
 const lookStart = `CASE WHEN message_id IS NULL THEN 0`
 

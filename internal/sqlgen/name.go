@@ -66,3 +66,20 @@ func checkName(name string, limit int) error {
 	}
 	return nil
 }
+
+// literal writes a text as a constant that does not depend on standard_conforming_strings.
+func literal(text string) string {
+	quoted := "'" + strings.ReplaceAll(text, "'", "''") + "'"
+	if strings.Contains(text, `\`) {
+		return "E" + strings.ReplaceAll(quoted, `\`, `\\`)
+	}
+	return quoted
+}
+
+// names fills in the names of tables. It comes last, because a name can contain anything.
+func (t Table) names(text string) string {
+	own, former := Qualify(t.Schema, HorizonTable(t.Name)), Qualify(t.Schema, HorizonTable(t.Former))
+	return strings.NewReplacer("{table}", Qualify(t.Schema, t.Name), "{former}", Qualify(t.Schema, t.Former),
+		"{horizon}", own, "{horizon name}", literal(own), "{former horizon}", former, "{former horizon name}", literal(former),
+	).Replace(text)
+}

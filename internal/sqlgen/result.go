@@ -11,7 +11,11 @@ type Results struct {
 
 // NewResults renders the statements for a table.
 func NewResults(t Table) Results {
-	return Results{Store: t.render(storeResult, 3, false), Load: t.render(loadResult, 3, false)}
+	store, load := storeResult, selectResult
+	if t.Partitioned { // a former table of BabelQueue has no results
+		store, load = t.orBefore(store, allOfBoth), t.orBefore(load, resultOfBoth)
+	}
+	return Results{Store: t.render(store, 3, false), Load: t.render(loadResult+"("+load+") AS stored", 3, false)}
 }
 
 const (
@@ -20,6 +24,13 @@ WHERE message_id = $1::text{and consumer}{and time}`
 
 	// loadResult replaces the session's bytea_output: pgx does not read the form "escape", where results come as text.
 	loadResult = `WITH readable AS MATERIALIZED (SELECT set_config('bytea_output', 'hex', true))
-SELECT result FROM {table}, readable
+SELECT result FROM readable, `
+
+	resultOfBoth = `{own}
+UNION ALL
+{before}
+ORDER BY missing, processed_at DESC LIMIT 1`
+
+	selectResult = `SELECT result, result IS NULL AS missing, processed_at FROM {table}
 WHERE message_id = $1::text{and consumer}{and time} AND processed_at IS NOT NULL`
 )

@@ -22,6 +22,16 @@ type Table struct {
 	// For a Partitioned one it is txidem's plain one, for that BabelQueue's. Empty: there is none.
 	Former string
 
+	// FormerPHP says that Former is the table of BabelQueue's PHP store. FormerIDLimit is the length of its ids; 0: no limit.
+	FormerPHP     bool
+	FormerIDLimit int
+	php           bool // this is that table
+
+	// Horizons are the horizon tables that timed statements read. While the role can read another one, they claim only
+	// messages younger than Recent.
+	Horizons Horizons
+	Recent   time.Duration
+
 	// BabelQueue says that it is the table of BabelQueue: message_id, created_at, expires_at.
 	BabelQueue bool
 
@@ -46,13 +56,14 @@ type Statements struct {
 	// Claim inserts the record of a message that has none.
 	Claim Claims
 
-	// ClaimTimed is Claim for messages whose time is known: it makes no record of one that is older than the retention, or
-	// from further ahead than FutureTolerance. One more parameter, unless Partitioned has it already: the time.
+	// ClaimTimed is Claim for messages whose time is known: it makes no record of one that is older than the retention or the
+	// horizon, or from further ahead than FutureTolerance. One more parameter, unless Partitioned has it already: the time.
 	ClaimTimed Claims
 
 	// Clear makes room for a claim behind it: it removes a record that has expired, or a lease that has ended. It waits for
 	// a transaction that has changed the record, as a claim does, and leaves it alone then. Parameters: message id,
 	// consumer, lock_timeout, and as its last the time of the record as a look has returned it. It returns what Joined does.
+	// With a Former, one more parameter follows: whether the message is replayed.
 	Clear string
 
 	// Look reads records.
@@ -127,6 +138,8 @@ const (
 	TimeFits       = iota // or is not known
 	TimeTooOld            // older than the retention
 	TimeFromFuture        // further ahead than FutureTolerance
+	TimeSwept             // within the retention, but not after the horizon
+	TimeUnchecked         // added to the Horizons that have to be read to tell
 )
 
 // FutureTolerance is how far ahead of the server's clock the time of a message may be: the clocks of producers differ.
@@ -144,7 +157,7 @@ func New(t Table) Statements {
 		},
 		Mark:       t.columns(mark),
 		Delete:     t.render(t.orBefore(deleteOne, deletedOfBoth), 3, false),
-		Processed:  t.render(t.orBefore(processedAt, latestOfBoth), 3, false),
+		Processed:  t.render(t.orBefore(processedAt, firstOfBoth), 3, false),
 		DeleteMany: t.render(t.orBefore(deleteMany, allOfBoth), 3, false),
 	}
 	if t.Partitioned {
@@ -176,17 +189,17 @@ func (t Table) render(text string, own int, timed bool) string {
 	if t.Fingerprints {
 		lists, names = lists+", "+parameter(own)+"::bytea[]", names+", fingerprint"
 	}
-	places := []string{"{within}", "", "{all within}", ""}
+	places := []string{"{within}", "", "{all within}", "", "{as inserted}", "", "{recheck}", ""}
 	if timed {
-		places = []string{"{within}", within, "{all within}", allWithin}
+		places = t.horizonPlaces()
 	}
 	r := strings.NewReplacer(append(places,
-		"{low}", t.low(), "{high}", "statement_timestamp() + "+interval(FutureTolerance),
+		"{low}", t.low(), "{high}", t.high(),
 		"{given}", "unnest("+lists+") AS given ("+names+")",
 		"{made}", made, "{last}", parameter(own), "{behind last}", parameter(own+1),
 		"{lease end}", micros("lease_until - 'epoch'::timestamptz"))...)
 	text = r.Replace(r.Replace(text)) // what is filled in has places of its own
-	return strings.NewReplacer("{table}", Qualify(t.Schema, t.Name), "{former}", Qualify(t.Schema, t.Former)).Replace(text)
+	return t.names(text)
 }
 
 func parameter(n int) string { return "$" + strconv.Itoa(n) }
@@ -198,6 +211,14 @@ func (t Table) low() string {
 		return "'-infinity'"
 	}
 	return "statement_timestamp() - " + interval(t.Retention)
+}
+
+// high is the time of the newest acceptable message. Where no record expires, a time in the future does no harm.
+func (t Table) high() string {
+	if t.Retention == 0 && !t.Partitioned {
+		return "'infinity'"
+	}
+	return "statement_timestamp() + " + interval(FutureTolerance)
 }
 
 // interval writes a time for the server, rounded up to a second.

@@ -17,6 +17,11 @@ var update = flag.Bool("update", false, "write the golden files anew")
 // Every statement is compared with its golden file, so that a change of SQL is seen in review as SQL.
 func TestStatementsAreGolden(t *testing.T) {
 	t.Parallel()
+	moving := Table{
+		Schema: DefaultSchema, Name: "txidem_partitions", Retention: time.Hour, Partitioned: true, Former: DefaultTable,
+		Horizons: OwnHorizon | FormerHorizon,
+	}
+	php := Table{Schema: DefaultSchema, Name: DefaultTable, Former: DefaultPHPTable, FormerPHP: true, FormerIDLimit: 255}
 	for name, s := range map[string]any{
 		"default":  New(Table{Schema: DefaultSchema, Name: DefaultTable}),
 		"expiring": New(Table{Schema: DefaultSchema, Name: DefaultTable, Retention: 30 * 24 * time.Hour}),
@@ -34,6 +39,14 @@ func TestStatementsAreGolden(t *testing.T) {
 		}),
 		"babelqueue.former": New(Table{Schema: DefaultSchema, Name: DefaultTable, Former: DefaultBabelQueueTable}),
 		"quoted":            New(Table{Schema: `Odd "Schema"`, Name: `select; drop table x --`}),
+
+		"horizon":        NewHorizon(DefaultSchema, DefaultTable),
+		"horizon.claims": New(moving).ClaimTimed,
+		"horizon.looks":  New(moving).LookTimed,
+		"former.move":    NewMove(moving, MoveOptions{Extended: true, Update: true}),
+		"former.results": NewResults(moving),
+		"php.former":     New(php),
+		"php.move":       NewMove(php, MoveOptions{Update: true}),
 
 		"babelqueue.sweep": NewSweep(Table{Schema: DefaultSchema, Name: DefaultBabelQueueTable, BabelQueue: true}, Expired),
 		"default.sweep":    NewSweep(Table{Schema: DefaultSchema, Name: DefaultTable}, Expired),

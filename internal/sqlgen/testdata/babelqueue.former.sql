@@ -113,14 +113,16 @@ WITH bounded AS MATERIALIZED (
 before AS (
   INSERT INTO "public"."babelqueue_idempotency" (message_id, created_at, expires_at)
   SELECT $1::text, statement_timestamp(), NULL::timestamptz FROM bounded
-  WHERE $5::timestamptz BETWEEN '-infinity' AND statement_timestamp() + make_interval(secs => 300)
+  WHERE $5::timestamptz BETWEEN '-infinity' AND 'infinity'
+    AND ($5::timestamptz > statement_timestamp() - make_interval(secs => 0) OR CASE WHEN coalesce(has_table_privilege(to_regclass('"public"."txidem_messages_horizon"'), 'SELECT'), false) THEN 1 ELSE 0 END + CASE WHEN coalesce(has_table_privilege(to_regclass('"public"."babelqueue_idempotency_horizon"'), 'SELECT'), false) THEN 2 ELSE 0 END = 0)
   ON CONFLICT (message_id) DO NOTHING
   RETURNING 1
 ),
 claim AS (
   INSERT INTO "public"."txidem_messages" (message_id, consumer, processed_at)
   SELECT $1::text, $2::text, statement_timestamp() FROM bounded, before
-  WHERE $5::timestamptz BETWEEN '-infinity' AND statement_timestamp() + make_interval(secs => 300)
+  WHERE $5::timestamptz BETWEEN '-infinity' AND 'infinity'
+    AND ($5::timestamptz > statement_timestamp() - make_interval(secs => 0) OR CASE WHEN coalesce(has_table_privilege(to_regclass('"public"."txidem_messages_horizon"'), 'SELECT'), false) THEN 1 ELSE 0 END + CASE WHEN coalesce(has_table_privilege(to_regclass('"public"."babelqueue_idempotency_horizon"'), 'SELECT'), false) THEN 2 ELSE 0 END = 0)
   ON CONFLICT (message_id, consumer) DO NOTHING
   RETURNING 1
 )
@@ -141,14 +143,16 @@ WITH bounded AS MATERIALIZED (
 before AS (
   INSERT INTO "public"."babelqueue_idempotency" (message_id, created_at, expires_at)
   SELECT $1::text, statement_timestamp(), NULL::timestamptz FROM bounded
-  WHERE $5::timestamptz BETWEEN '-infinity' AND statement_timestamp() + make_interval(secs => 300)
+  WHERE $5::timestamptz BETWEEN '-infinity' AND 'infinity'
+    AND ($5::timestamptz > statement_timestamp() - make_interval(secs => 0) OR CASE WHEN coalesce(has_table_privilege(to_regclass('"public"."txidem_messages_horizon"'), 'SELECT'), false) THEN 1 ELSE 0 END + CASE WHEN coalesce(has_table_privilege(to_regclass('"public"."babelqueue_idempotency_horizon"'), 'SELECT'), false) THEN 2 ELSE 0 END = 0)
   ON CONFLICT (message_id) DO NOTHING
   RETURNING 1
 ),
 claim AS (
   INSERT INTO "public"."txidem_messages" (message_id, consumer, processed_at)
   SELECT $1::text, $2::text, statement_timestamp() FROM bounded, before
-  WHERE $5::timestamptz BETWEEN '-infinity' AND statement_timestamp() + make_interval(secs => 300)
+  WHERE $5::timestamptz BETWEEN '-infinity' AND 'infinity'
+    AND ($5::timestamptz > statement_timestamp() - make_interval(secs => 0) OR CASE WHEN coalesce(has_table_privilege(to_regclass('"public"."txidem_messages_horizon"'), 'SELECT'), false) THEN 1 ELSE 0 END + CASE WHEN coalesce(has_table_privilege(to_regclass('"public"."babelqueue_idempotency_horizon"'), 'SELECT'), false) THEN 2 ELSE 0 END = 0)
   ON CONFLICT (message_id, consumer) DO NOTHING
   RETURNING 1
 )
@@ -171,14 +175,16 @@ WITH bounded AS MATERIALIZED (
 before AS (
   INSERT INTO "public"."babelqueue_idempotency" (message_id, created_at, expires_at)
   SELECT given.id, statement_timestamp(), NULL::timestamptz FROM bounded, unnest($1::text[], $5::timestamptz[]) AS given (id, made)
-  WHERE given.made BETWEEN '-infinity' AND statement_timestamp() + make_interval(secs => 300)
+  WHERE given.made BETWEEN '-infinity' AND 'infinity'
+    AND (given.made > statement_timestamp() - make_interval(secs => 0) OR CASE WHEN coalesce(has_table_privilege(to_regclass('"public"."txidem_messages_horizon"'), 'SELECT'), false) THEN 1 ELSE 0 END + CASE WHEN coalesce(has_table_privilege(to_regclass('"public"."babelqueue_idempotency_horizon"'), 'SELECT'), false) THEN 2 ELSE 0 END = 0)
   ON CONFLICT (message_id) DO NOTHING
   RETURNING message_id
 ),
 claim AS (
   INSERT INTO "public"."txidem_messages" (message_id, consumer, processed_at)
   SELECT given.id, $2::text, statement_timestamp() FROM bounded, unnest($1::text[], $5::timestamptz[]) AS given (id, made) JOIN before ON before.message_id = given.id
-  WHERE given.made BETWEEN '-infinity' AND statement_timestamp() + make_interval(secs => 300)
+  WHERE given.made BETWEEN '-infinity' AND 'infinity'
+    AND (given.made > statement_timestamp() - make_interval(secs => 0) OR CASE WHEN coalesce(has_table_privilege(to_regclass('"public"."txidem_messages_horizon"'), 'SELECT'), false) THEN 1 ELSE 0 END + CASE WHEN coalesce(has_table_privilege(to_regclass('"public"."babelqueue_idempotency_horizon"'), 'SELECT'), false) THEN 2 ELSE 0 END = 0)
   ON CONFLICT (message_id, consumer) DO NOTHING
   RETURNING message_id
 )
@@ -195,14 +201,16 @@ WITH bounded AS MATERIALIZED (
 before AS (
   INSERT INTO "public"."babelqueue_idempotency" (message_id, created_at, expires_at)
   SELECT $1::text, statement_timestamp(), NULL::timestamptz FROM bounded
-  WHERE $4::timestamptz BETWEEN '-infinity' AND statement_timestamp() + make_interval(secs => 300)
+  WHERE $4::timestamptz BETWEEN '-infinity' AND 'infinity'
+    AND ($4::timestamptz > statement_timestamp() - make_interval(secs => 0) OR CASE WHEN coalesce(has_table_privilege(to_regclass('"public"."txidem_messages_horizon"'), 'SELECT'), false) THEN 1 ELSE 0 END + CASE WHEN coalesce(has_table_privilege(to_regclass('"public"."babelqueue_idempotency_horizon"'), 'SELECT'), false) THEN 2 ELSE 0 END = 0)
   ON CONFLICT (message_id) DO NOTHING
   RETURNING 1
 ),
 claim AS (
   INSERT INTO "public"."txidem_messages" (message_id, consumer, processed_at)
   SELECT $1::text, $2::text, statement_timestamp() FROM bounded, before
-  WHERE $4::timestamptz BETWEEN '-infinity' AND statement_timestamp() + make_interval(secs => 300)
+  WHERE $4::timestamptz BETWEEN '-infinity' AND 'infinity'
+    AND ($4::timestamptz > statement_timestamp() - make_interval(secs => 0) OR CASE WHEN coalesce(has_table_privilege(to_regclass('"public"."txidem_messages_horizon"'), 'SELECT'), false) THEN 1 ELSE 0 END + CASE WHEN coalesce(has_table_privilege(to_regclass('"public"."babelqueue_idempotency_horizon"'), 'SELECT'), false) THEN 2 ELSE 0 END = 0)
   ON CONFLICT (message_id, consumer) DO NOTHING
   RETURNING 1
 )
@@ -218,16 +226,19 @@ WITH bounded AS MATERIALIZED (
 ),
 before AS (
   DELETE FROM "public"."babelqueue_idempotency" AS record USING bounded
-  WHERE message_id = $1::text AND $2::text IS NOT NULL AND CASE WHEN created_at <= $4::timestamptz THEN true
-    WHEN created_at <= now() - interval '1 hour' THEN false
-    ELSE txid_status(txid_snapshot_xmax(txid_current_snapshot())
-      - ((txid_snapshot_xmax(txid_current_snapshot()) - record.xmin::text::bigint + 2147483648) & 4294967295)
-      + 2147483648) = 'in progress' END
+  WHERE message_id = $1::text AND $2::text IS NOT NULL AND CASE WHEN (created_at = $4::timestamptz OR created_at < $4::timestamptz AND NOT $5::boolean)
+      OR created_at IS NOT NULL AND $5::boolean THEN true
+    ELSE CASE WHEN txid_current_if_assigned() IS NULL OR NOT (created_at BETWEEN now() - interval '1 hour' AND statement_timestamp() + interval '1 hour') THEN false
+      WHEN ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295) > 2147483647 THEN false
+      WHEN txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295)
+        < greatest(txid_snapshot_xmax(txid_current_snapshot()), txid_current_if_assigned() + 1)
+      THEN txid_status(txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295)) = 'in progress'
+      ELSE created_at BETWEEN now() AND statement_timestamp() END END
   RETURNING 1
 ),
 claim AS (
   DELETE FROM "public"."txidem_messages" AS record USING bounded
-  WHERE message_id = $1::text AND consumer = $2::text AND coalesce(processed_at, (to_jsonb(record) ->> 'lease_until')::timestamptz) <= $4::timestamptz
+  WHERE message_id = $1::text AND consumer = $2::text AND (coalesce(processed_at, (to_jsonb(record) ->> 'lease_until')::timestamptz) = $4::timestamptz OR coalesce(processed_at, (to_jsonb(record) ->> 'lease_until')::timestamptz) < $4::timestamptz AND NOT $5::boolean)
   RETURNING 1
 )
 SELECT claimed.n, set_config('lock_timeout', bounded.lock_timeout, true),
@@ -240,10 +251,12 @@ FROM (SELECT count(*) AS n FROM claim) AS claimed, bounded;
 SELECT state, expired, clock, other, server FROM (
 SELECT 1, own.* FROM (SELECT CASE WHEN message_id IS NULL THEN 0
     WHEN processed_at IS NULL THEN 1
-    WHEN processed_at <= now() - interval '1 hour' THEN 2
-    WHEN txid_status(txid_snapshot_xmax(txid_current_snapshot())
-      - ((txid_snapshot_xmax(txid_current_snapshot()) - record.xmin::text::bigint + 2147483648) & 4294967295)
-      + 2147483648) = 'in progress' THEN 3
+    WHEN CASE WHEN txid_current_if_assigned() IS NULL OR NOT (processed_at BETWEEN now() - interval '1 hour' AND statement_timestamp() + interval '1 hour') THEN false
+      WHEN ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295) > 2147483647 THEN false
+      WHEN txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295)
+        < greatest(txid_snapshot_xmax(txid_current_snapshot()), txid_current_if_assigned() + 1)
+      THEN txid_status(txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295)) = 'in progress'
+      ELSE processed_at BETWEEN now() AND statement_timestamp() END THEN 3
     ELSE 2 END,
   CASE WHEN processed_at IS NULL AND (to_jsonb(record) ->> 'lease_until')::timestamptz < statement_timestamp() THEN (extract(epoch FROM (to_jsonb(record) ->> 'lease_until')::timestamptz) * 1000000)::bigint END,
   0, false, CASE WHEN current_setting('synchronous_standby_names', true) <> ''
@@ -253,26 +266,30 @@ FROM "public"."txidem_messages" AS record WHERE message_id = $1::text AND consum
 UNION ALL
 SELECT 2, before.* FROM (SELECT CASE WHEN message_id IS NULL THEN 0
     WHEN created_at IS NULL THEN 1
-    WHEN created_at <= now() - interval '1 hour' THEN 2
-    WHEN txid_status(txid_snapshot_xmax(txid_current_snapshot())
-      - ((txid_snapshot_xmax(txid_current_snapshot()) - record.xmin::text::bigint + 2147483648) & 4294967295)
-      + 2147483648) = 'in progress' THEN 3
+    WHEN CASE WHEN txid_current_if_assigned() IS NULL OR NOT (created_at BETWEEN now() - interval '1 hour' AND statement_timestamp() + interval '1 hour') THEN false
+      WHEN ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295) > 2147483647 THEN false
+      WHEN txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295)
+        < greatest(txid_snapshot_xmax(txid_current_snapshot()), txid_current_if_assigned() + 1)
+      THEN txid_status(txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295)) = 'in progress'
+      ELSE created_at BETWEEN now() AND statement_timestamp() END THEN 3
     ELSE 2 END,
   CASE WHEN expires_at <= statement_timestamp() THEN (extract(epoch FROM created_at) * 1000000)::bigint END,
   0, false, CASE WHEN current_setting('synchronous_standby_names', true) <> ''
     AND current_setting('synchronous_commit') NOT IN ('off', 'local') AND current_setting('in_hot_standby') = 'off'
     THEN (date_part('epoch', pg_postmaster_start_time()) * 1e6)::int8 ELSE 0 END
 FROM "public"."babelqueue_idempotency" AS record WHERE message_id = $1::text AND $2::text IS NOT NULL) AS before
-) AS found (place, state, expired, clock, other, server) ORDER BY state = 0, place = 2 AND state = 3, expired IS NOT NULL, expired DESC, place LIMIT 1;
+) AS found (place, state, expired, clock, other, server) ORDER BY state = 0, place = 2 AND state = 3, expired IS NOT NULL, expired DESC, other DESC, place LIMIT 1;
 
 -- Look.Many
 SELECT DISTINCT ON (id) id, state, expired, clock, other, server FROM (
 SELECT 1, own.* FROM (SELECT message_id, CASE WHEN message_id IS NULL THEN 0
     WHEN processed_at IS NULL THEN 1
-    WHEN processed_at <= now() - interval '1 hour' THEN 2
-    WHEN txid_status(txid_snapshot_xmax(txid_current_snapshot())
-      - ((txid_snapshot_xmax(txid_current_snapshot()) - record.xmin::text::bigint + 2147483648) & 4294967295)
-      + 2147483648) = 'in progress' THEN 3
+    WHEN CASE WHEN txid_current_if_assigned() IS NULL OR NOT (processed_at BETWEEN now() - interval '1 hour' AND statement_timestamp() + interval '1 hour') THEN false
+      WHEN ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295) > 2147483647 THEN false
+      WHEN txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295)
+        < greatest(txid_snapshot_xmax(txid_current_snapshot()), txid_current_if_assigned() + 1)
+      THEN txid_status(txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295)) = 'in progress'
+      ELSE processed_at BETWEEN now() AND statement_timestamp() END THEN 3
     ELSE 2 END,
   CASE WHEN processed_at IS NULL AND (to_jsonb(record) ->> 'lease_until')::timestamptz < statement_timestamp() THEN (extract(epoch FROM (to_jsonb(record) ->> 'lease_until')::timestamptz) * 1000000)::bigint END,
   0, false, CASE WHEN current_setting('synchronous_standby_names', true) <> ''
@@ -282,29 +299,34 @@ FROM "public"."txidem_messages" AS record WHERE message_id = ANY ($1::text[]) AN
 UNION ALL
 SELECT 2, before.* FROM (SELECT message_id, CASE WHEN message_id IS NULL THEN 0
     WHEN created_at IS NULL THEN 1
-    WHEN created_at <= now() - interval '1 hour' THEN 2
-    WHEN txid_status(txid_snapshot_xmax(txid_current_snapshot())
-      - ((txid_snapshot_xmax(txid_current_snapshot()) - record.xmin::text::bigint + 2147483648) & 4294967295)
-      + 2147483648) = 'in progress' THEN 3
+    WHEN CASE WHEN txid_current_if_assigned() IS NULL OR NOT (created_at BETWEEN now() - interval '1 hour' AND statement_timestamp() + interval '1 hour') THEN false
+      WHEN ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295) > 2147483647 THEN false
+      WHEN txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295)
+        < greatest(txid_snapshot_xmax(txid_current_snapshot()), txid_current_if_assigned() + 1)
+      THEN txid_status(txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295)) = 'in progress'
+      ELSE created_at BETWEEN now() AND statement_timestamp() END THEN 3
     ELSE 2 END,
   CASE WHEN expires_at <= statement_timestamp() THEN (extract(epoch FROM created_at) * 1000000)::bigint END,
   0, false, CASE WHEN current_setting('synchronous_standby_names', true) <> ''
     AND current_setting('synchronous_commit') NOT IN ('off', 'local') AND current_setting('in_hot_standby') = 'off'
     THEN (date_part('epoch', pg_postmaster_start_time()) * 1e6)::int8 ELSE 0 END
 FROM "public"."babelqueue_idempotency" AS record WHERE message_id = ANY ($1::text[]) AND $2::text IS NOT NULL) AS before
-) AS found (place, id, state, expired, clock, other, server) ORDER BY id, state = 0, place = 2 AND state = 3, expired IS NOT NULL, expired DESC, place;
+) AS found (place, id, state, expired, clock, other, server) ORDER BY id, state = 0, place = 2 AND state = 3, expired IS NOT NULL, expired DESC, other DESC, place;
 
 -- LookTimed.One
 SELECT state, expired, clock, other, server FROM (
 SELECT 1, own.* FROM (SELECT CASE WHEN message_id IS NULL THEN 0
     WHEN processed_at IS NULL THEN 1
-    WHEN processed_at <= now() - interval '1 hour' THEN 2
-    WHEN txid_status(txid_snapshot_xmax(txid_current_snapshot())
-      - ((txid_snapshot_xmax(txid_current_snapshot()) - record.xmin::text::bigint + 2147483648) & 4294967295)
-      + 2147483648) = 'in progress' THEN 3
+    WHEN CASE WHEN txid_current_if_assigned() IS NULL OR NOT (processed_at BETWEEN now() - interval '1 hour' AND statement_timestamp() + interval '1 hour') THEN false
+      WHEN ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295) > 2147483647 THEN false
+      WHEN txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295)
+        < greatest(txid_snapshot_xmax(txid_current_snapshot()), txid_current_if_assigned() + 1)
+      THEN txid_status(txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295)) = 'in progress'
+      ELSE processed_at BETWEEN now() AND statement_timestamp() END THEN 3
     ELSE 2 END,
   CASE WHEN processed_at IS NULL AND (to_jsonb(record) ->> 'lease_until')::timestamptz < statement_timestamp() THEN (extract(epoch FROM (to_jsonb(record) ->> 'lease_until')::timestamptz) * 1000000)::bigint END,
-  CASE WHEN given.made < '-infinity' THEN 1 WHEN given.made > statement_timestamp() + make_interval(secs => 300) THEN 2 ELSE 0 END, false, CASE WHEN current_setting('synchronous_standby_names', true) <> ''
+  CASE WHEN given.made < '-infinity' THEN 1 WHEN given.made > 'infinity' THEN 2
+    WHEN given.made <= statement_timestamp() - make_interval(secs => 0) THEN coalesce(4 + nullif(CASE WHEN coalesce(has_table_privilege(to_regclass('"public"."txidem_messages_horizon"'), 'SELECT'), false) THEN 1 ELSE 0 END + CASE WHEN coalesce(has_table_privilege(to_regclass('"public"."babelqueue_idempotency_horizon"'), 'SELECT'), false) THEN 2 ELSE 0 END, 0), 0) ELSE 0 END, false, CASE WHEN current_setting('synchronous_standby_names', true) <> ''
     AND current_setting('synchronous_commit') NOT IN ('off', 'local') AND current_setting('in_hot_standby') = 'off'
     THEN (date_part('epoch', pg_postmaster_start_time()) * 1e6)::int8 ELSE 0 END
 FROM (SELECT $3::timestamptz AS made) AS given
@@ -312,55 +334,66 @@ LEFT JOIN "public"."txidem_messages" AS record ON message_id = $1::text AND cons
 UNION ALL
 SELECT 2, before.* FROM (SELECT CASE WHEN message_id IS NULL THEN 0
     WHEN created_at IS NULL THEN 1
-    WHEN created_at <= now() - interval '1 hour' THEN 2
-    WHEN txid_status(txid_snapshot_xmax(txid_current_snapshot())
-      - ((txid_snapshot_xmax(txid_current_snapshot()) - record.xmin::text::bigint + 2147483648) & 4294967295)
-      + 2147483648) = 'in progress' THEN 3
+    WHEN CASE WHEN txid_current_if_assigned() IS NULL OR NOT (created_at BETWEEN now() - interval '1 hour' AND statement_timestamp() + interval '1 hour') THEN false
+      WHEN ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295) > 2147483647 THEN false
+      WHEN txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295)
+        < greatest(txid_snapshot_xmax(txid_current_snapshot()), txid_current_if_assigned() + 1)
+      THEN txid_status(txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295)) = 'in progress'
+      ELSE created_at BETWEEN now() AND statement_timestamp() END THEN 3
     ELSE 2 END,
   CASE WHEN expires_at <= statement_timestamp() THEN (extract(epoch FROM created_at) * 1000000)::bigint END,
-  CASE WHEN given.made < '-infinity' THEN 1 WHEN given.made > statement_timestamp() + make_interval(secs => 300) THEN 2 ELSE 0 END, false, CASE WHEN current_setting('synchronous_standby_names', true) <> ''
+  CASE WHEN given.made < '-infinity' THEN 1 WHEN given.made > 'infinity' THEN 2
+    WHEN given.made <= statement_timestamp() - make_interval(secs => 0) THEN coalesce(4 + nullif(CASE WHEN coalesce(has_table_privilege(to_regclass('"public"."txidem_messages_horizon"'), 'SELECT'), false) THEN 1 ELSE 0 END + CASE WHEN coalesce(has_table_privilege(to_regclass('"public"."babelqueue_idempotency_horizon"'), 'SELECT'), false) THEN 2 ELSE 0 END, 0), 0) ELSE 0 END, false, CASE WHEN current_setting('synchronous_standby_names', true) <> ''
     AND current_setting('synchronous_commit') NOT IN ('off', 'local') AND current_setting('in_hot_standby') = 'off'
     THEN (date_part('epoch', pg_postmaster_start_time()) * 1e6)::int8 ELSE 0 END
 FROM (SELECT $3::timestamptz AS made) AS given
 LEFT JOIN "public"."babelqueue_idempotency" AS record ON message_id = $1::text AND $2::text IS NOT NULL) AS before
-) AS found (place, state, expired, clock, other, server) ORDER BY state = 0, place = 2 AND state = 3, expired IS NOT NULL, expired DESC, place LIMIT 1;
+) AS found (place, state, expired, clock, other, server) ORDER BY state = 0, place = 2 AND state = 3, expired IS NOT NULL, expired DESC, other DESC, place LIMIT 1;
 
 -- LookTimed.Many
 SELECT DISTINCT ON (id) id, state, expired, clock, other, server FROM (
 SELECT 1, own.* FROM (SELECT given.id, 0, NULL::bigint,
-  CASE WHEN given.made < '-infinity' THEN 1 WHEN given.made > statement_timestamp() + make_interval(secs => 300) THEN 2 ELSE 0 END, false, 0
+  CASE WHEN given.made < '-infinity' THEN 1 WHEN given.made > 'infinity' THEN 2
+    WHEN given.made <= statement_timestamp() - make_interval(secs => 0) THEN coalesce(4 + nullif(CASE WHEN coalesce(has_table_privilege(to_regclass('"public"."txidem_messages_horizon"'), 'SELECT'), false) THEN 1 ELSE 0 END + CASE WHEN coalesce(has_table_privilege(to_regclass('"public"."babelqueue_idempotency_horizon"'), 'SELECT'), false) THEN 2 ELSE 0 END, 0), 0) ELSE 0 END, false, 0
 FROM unnest($1::text[], $3::timestamptz[]) AS given (id, made)
 UNION ALL
 SELECT given.id, CASE WHEN message_id IS NULL THEN 0
     WHEN processed_at IS NULL THEN 1
-    WHEN processed_at <= now() - interval '1 hour' THEN 2
-    WHEN txid_status(txid_snapshot_xmax(txid_current_snapshot())
-      - ((txid_snapshot_xmax(txid_current_snapshot()) - record.xmin::text::bigint + 2147483648) & 4294967295)
-      + 2147483648) = 'in progress' THEN 3
+    WHEN CASE WHEN txid_current_if_assigned() IS NULL OR NOT (processed_at BETWEEN now() - interval '1 hour' AND statement_timestamp() + interval '1 hour') THEN false
+      WHEN ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295) > 2147483647 THEN false
+      WHEN txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295)
+        < greatest(txid_snapshot_xmax(txid_current_snapshot()), txid_current_if_assigned() + 1)
+      THEN txid_status(txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295)) = 'in progress'
+      ELSE processed_at BETWEEN now() AND statement_timestamp() END THEN 3
     ELSE 2 END,
   CASE WHEN processed_at IS NULL AND (to_jsonb(record) ->> 'lease_until')::timestamptz < statement_timestamp() THEN (extract(epoch FROM (to_jsonb(record) ->> 'lease_until')::timestamptz) * 1000000)::bigint END,
-  CASE WHEN given.made < '-infinity' THEN 1 WHEN given.made > statement_timestamp() + make_interval(secs => 300) THEN 2 ELSE 0 END, false, CASE WHEN current_setting('synchronous_standby_names', true) <> ''
+  CASE WHEN given.made < '-infinity' THEN 1 WHEN given.made > 'infinity' THEN 2
+    WHEN given.made <= statement_timestamp() - make_interval(secs => 0) THEN coalesce(4 + nullif(CASE WHEN coalesce(has_table_privilege(to_regclass('"public"."txidem_messages_horizon"'), 'SELECT'), false) THEN 1 ELSE 0 END + CASE WHEN coalesce(has_table_privilege(to_regclass('"public"."babelqueue_idempotency_horizon"'), 'SELECT'), false) THEN 2 ELSE 0 END, 0), 0) ELSE 0 END, false, CASE WHEN current_setting('synchronous_standby_names', true) <> ''
     AND current_setting('synchronous_commit') NOT IN ('off', 'local') AND current_setting('in_hot_standby') = 'off'
     THEN (date_part('epoch', pg_postmaster_start_time()) * 1e6)::int8 ELSE 0 END
 FROM unnest($1::text[], $3::timestamptz[]) AS given (id, made) JOIN "public"."txidem_messages" AS record ON message_id = given.id AND consumer = $2::text) AS own
 UNION ALL
 SELECT 2, before.* FROM (SELECT given.id, 0, NULL::bigint,
-  CASE WHEN given.made < '-infinity' THEN 1 WHEN given.made > statement_timestamp() + make_interval(secs => 300) THEN 2 ELSE 0 END, false, 0
+  CASE WHEN given.made < '-infinity' THEN 1 WHEN given.made > 'infinity' THEN 2
+    WHEN given.made <= statement_timestamp() - make_interval(secs => 0) THEN coalesce(4 + nullif(CASE WHEN coalesce(has_table_privilege(to_regclass('"public"."txidem_messages_horizon"'), 'SELECT'), false) THEN 1 ELSE 0 END + CASE WHEN coalesce(has_table_privilege(to_regclass('"public"."babelqueue_idempotency_horizon"'), 'SELECT'), false) THEN 2 ELSE 0 END, 0), 0) ELSE 0 END, false, 0
 FROM unnest($1::text[], $3::timestamptz[]) AS given (id, made)
 UNION ALL
 SELECT given.id, CASE WHEN message_id IS NULL THEN 0
     WHEN created_at IS NULL THEN 1
-    WHEN created_at <= now() - interval '1 hour' THEN 2
-    WHEN txid_status(txid_snapshot_xmax(txid_current_snapshot())
-      - ((txid_snapshot_xmax(txid_current_snapshot()) - record.xmin::text::bigint + 2147483648) & 4294967295)
-      + 2147483648) = 'in progress' THEN 3
+    WHEN CASE WHEN txid_current_if_assigned() IS NULL OR NOT (created_at BETWEEN now() - interval '1 hour' AND statement_timestamp() + interval '1 hour') THEN false
+      WHEN ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295) > 2147483647 THEN false
+      WHEN txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295)
+        < greatest(txid_snapshot_xmax(txid_current_snapshot()), txid_current_if_assigned() + 1)
+      THEN txid_status(txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295)) = 'in progress'
+      ELSE created_at BETWEEN now() AND statement_timestamp() END THEN 3
     ELSE 2 END,
   CASE WHEN expires_at <= statement_timestamp() THEN (extract(epoch FROM created_at) * 1000000)::bigint END,
-  CASE WHEN given.made < '-infinity' THEN 1 WHEN given.made > statement_timestamp() + make_interval(secs => 300) THEN 2 ELSE 0 END, false, CASE WHEN current_setting('synchronous_standby_names', true) <> ''
+  CASE WHEN given.made < '-infinity' THEN 1 WHEN given.made > 'infinity' THEN 2
+    WHEN given.made <= statement_timestamp() - make_interval(secs => 0) THEN coalesce(4 + nullif(CASE WHEN coalesce(has_table_privilege(to_regclass('"public"."txidem_messages_horizon"'), 'SELECT'), false) THEN 1 ELSE 0 END + CASE WHEN coalesce(has_table_privilege(to_regclass('"public"."babelqueue_idempotency_horizon"'), 'SELECT'), false) THEN 2 ELSE 0 END, 0), 0) ELSE 0 END, false, CASE WHEN current_setting('synchronous_standby_names', true) <> ''
     AND current_setting('synchronous_commit') NOT IN ('off', 'local') AND current_setting('in_hot_standby') = 'off'
     THEN (date_part('epoch', pg_postmaster_start_time()) * 1e6)::int8 ELSE 0 END
 FROM unnest($1::text[], $3::timestamptz[]) AS given (id, made) JOIN "public"."babelqueue_idempotency" AS record ON message_id = given.id AND $2::text IS NOT NULL) AS before
-) AS found (place, id, state, expired, clock, other, server) ORDER BY id, state = 0, place = 2 AND state = 3, expired IS NOT NULL, expired DESC, place;
+) AS found (place, id, state, expired, clock, other, server) ORDER BY id, state = 0, place = 2 AND state = 3, expired IS NOT NULL, expired DESC, other DESC, place;
 
 -- Mark
 SELECT set_config('txidem.claim', current_setting('role'), true) ||
@@ -385,12 +418,12 @@ SELECT 1 FROM own UNION SELECT 1 FROM before;
 
 -- Processed
 SELECT processed FROM (
-SELECT (extract(epoch FROM processed_at) * 1000000)::bigint
-FROM "public"."txidem_messages" AS record WHERE message_id = $1::text AND consumer = $2::text AND isfinite(processed_at)
+SELECT 1, own.* FROM (SELECT (extract(epoch FROM processed_at) * 1000000)::bigint
+FROM "public"."txidem_messages" AS record WHERE message_id = $1::text AND consumer = $2::text AND isfinite(processed_at)) AS own
 UNION ALL
-SELECT (extract(epoch FROM created_at) * 1000000)::bigint
-FROM "public"."babelqueue_idempotency" AS record WHERE message_id = $1::text AND $2::text IS NOT NULL AND isfinite(created_at)
-) AS found (processed) ORDER BY processed DESC LIMIT 1;
+SELECT 2, before.* FROM (SELECT (extract(epoch FROM created_at) * 1000000)::bigint
+FROM "public"."babelqueue_idempotency" AS record WHERE message_id = $1::text AND $2::text IS NOT NULL AND isfinite(created_at)) AS before
+) AS found (place, processed) ORDER BY place LIMIT 1;
 
 -- DeleteMany
 WITH before AS (

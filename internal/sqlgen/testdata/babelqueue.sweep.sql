@@ -1,16 +1,9 @@
--- Size
-SELECT coalesce(max(greatest(pg_relation_size(oid),
-    CASE WHEN to_regclass('pg_catalog.citus_shards') IS NOT NULL THEN
-      substring(query_to_xml('SELECT max(shard_size) AS size FROM pg_catalog.citus_shards
-      WHERE table_name::oid = ' || oid, false, true, '')::text FROM '<size>([0-9]+)</size>')::int8 END)), 0)
-  / current_setting('block_size')::int8, count(*)
-FROM (SELECT to_regclass($1::text)::oid AS oid UNION SELECT relid FROM pg_partition_tree(to_regclass($1::text))) AS part;
-
 -- Lock
 SELECT pg_try_advisory_xact_lock(hashtextextended($1::text, 0))
 FROM (SELECT set_config('lock_timeout', $2::text, true),
   set_config('idle_in_transaction_session_timeout', $3::text, true),
-  CASE WHEN current_setting('transaction_timeout', true) IS NOT NULL THEN set_config('transaction_timeout', '0', true) END
+  CASE WHEN current_setting('transaction_timeout', true) IS NOT NULL
+    THEN set_config('transaction_timeout', '0', true) END
 ) AS bounded;
 
 -- Settled
@@ -21,9 +14,11 @@ WITH gone AS (
   DELETE FROM "public"."babelqueue_idempotency" AS record
   WHERE ctid >= $1::text::tid AND ctid < $2::text::tid AND $3::text IS NOT NULL
     AND expires_at < now() - make_interval(secs => $4::int8)
-  RETURNING 1
+  RETURNING least(created_at, expires_at) AS removed
 )
-SELECT count(*), (extract(epoch FROM clock_timestamp() - statement_timestamp()) * 1000)::float8 FROM gone;
+SELECT count(*), (extract(epoch FROM clock_timestamp() - statement_timestamp()) * 1e9)::int8,
+  (extract(epoch FROM max(removed) FILTER (WHERE isfinite(removed)) + make_interval(secs => 300)) * 1000000)::bigint
+FROM gone;
 
 -- DeleteFree
 WITH gone AS (
@@ -34,7 +29,14 @@ WITH gone AS (
   WHERE ctid >= $1::text::tid AND ctid < $2::text::tid AND $3::text IS NOT NULL
     AND expires_at < now() - make_interval(secs => $4::int8)
   FOR UPDATE SKIP LOCKED)
-  RETURNING 1
+  RETURNING least(created_at, expires_at) AS removed
 )
-SELECT count(*), (extract(epoch FROM clock_timestamp() - statement_timestamp()) * 1000)::float8 FROM gone;
+SELECT count(*), (extract(epoch FROM clock_timestamp() - statement_timestamp()) * 1e9)::int8,
+  (extract(epoch FROM max(removed) FILTER (WHERE isfinite(removed)) + make_interval(secs => 300)) * 1000000)::bigint
+FROM gone;
+
+-- Remaining
+SELECT (ctid::text::point)[0]::int8, count(*) FROM "public"."babelqueue_idempotency"
+WHERE created_at NOT BETWEEN $1::timestamptz AND clock_timestamp() AND $2::text IS NOT NULL AND created_at >= $3::timestamptz AND created_at < $4::timestamptz
+GROUP BY 1;
 

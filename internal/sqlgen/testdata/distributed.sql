@@ -208,10 +208,12 @@ FROM (SELECT count(*) AS n FROM claim) AS claimed, bounded;
 -- Look.One
 SELECT CASE WHEN message_id IS NULL THEN 0
     WHEN processed_at IS NULL THEN 1
-    WHEN processed_at <= now() - interval '1 hour' THEN 2
-    WHEN txid_status(txid_snapshot_xmax(txid_current_snapshot())
-      - ((txid_snapshot_xmax(txid_current_snapshot()) - record.xmin::text::bigint + 2147483648) & 4294967295)
-      + 2147483648) = 'in progress' THEN 3
+    WHEN CASE WHEN txid_current_if_assigned() IS NULL OR NOT (processed_at BETWEEN now() - interval '1 hour' AND statement_timestamp() + interval '1 hour') THEN false
+      WHEN ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295) > 2147483647 THEN false
+      WHEN txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295)
+        < greatest(txid_snapshot_xmax(txid_current_snapshot()), txid_current_if_assigned() + 1)
+      THEN txid_status(txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295)) = 'in progress'
+      ELSE true END THEN 3
     ELSE 2 END,
   CASE WHEN processed_at IS NULL AND lease_until < statement_timestamp() THEN (extract(epoch FROM lease_until) * 1000000)::bigint
     WHEN isfinite(processed_at) AND processed_at < statement_timestamp() - make_interval(secs => 2592000) THEN (extract(epoch FROM processed_at) * 1000000)::bigint END,
@@ -223,10 +225,12 @@ FROM "public"."txidem_messages" AS record WHERE message_id = $1::text AND consum
 -- Look.Many
 SELECT message_id, CASE WHEN message_id IS NULL THEN 0
     WHEN processed_at IS NULL THEN 1
-    WHEN processed_at <= now() - interval '1 hour' THEN 2
-    WHEN txid_status(txid_snapshot_xmax(txid_current_snapshot())
-      - ((txid_snapshot_xmax(txid_current_snapshot()) - record.xmin::text::bigint + 2147483648) & 4294967295)
-      + 2147483648) = 'in progress' THEN 3
+    WHEN CASE WHEN txid_current_if_assigned() IS NULL OR NOT (processed_at BETWEEN now() - interval '1 hour' AND statement_timestamp() + interval '1 hour') THEN false
+      WHEN ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295) > 2147483647 THEN false
+      WHEN txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295)
+        < greatest(txid_snapshot_xmax(txid_current_snapshot()), txid_current_if_assigned() + 1)
+      THEN txid_status(txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295)) = 'in progress'
+      ELSE true END THEN 3
     ELSE 2 END,
   CASE WHEN processed_at IS NULL AND lease_until < statement_timestamp() THEN (extract(epoch FROM lease_until) * 1000000)::bigint
     WHEN isfinite(processed_at) AND processed_at < statement_timestamp() - make_interval(secs => 2592000) THEN (extract(epoch FROM processed_at) * 1000000)::bigint END,
@@ -238,10 +242,12 @@ FROM "public"."txidem_messages" AS record WHERE message_id = ANY ($1::text[]) AN
 -- LookTimed.One
 SELECT CASE WHEN message_id IS NULL THEN 0
     WHEN processed_at IS NULL THEN 1
-    WHEN processed_at <= now() - interval '1 hour' THEN 2
-    WHEN txid_status(txid_snapshot_xmax(txid_current_snapshot())
-      - ((txid_snapshot_xmax(txid_current_snapshot()) - record.xmin::text::bigint + 2147483648) & 4294967295)
-      + 2147483648) = 'in progress' THEN 3
+    WHEN CASE WHEN txid_current_if_assigned() IS NULL OR NOT (processed_at BETWEEN now() - interval '1 hour' AND statement_timestamp() + interval '1 hour') THEN false
+      WHEN ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295) > 2147483647 THEN false
+      WHEN txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295)
+        < greatest(txid_snapshot_xmax(txid_current_snapshot()), txid_current_if_assigned() + 1)
+      THEN txid_status(txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295)) = 'in progress'
+      ELSE true END THEN 3
     ELSE 2 END,
   CASE WHEN processed_at IS NULL AND lease_until < statement_timestamp() THEN (extract(epoch FROM lease_until) * 1000000)::bigint
     WHEN isfinite(processed_at) AND processed_at < statement_timestamp() - make_interval(secs => 2592000) THEN (extract(epoch FROM processed_at) * 1000000)::bigint END,
@@ -258,10 +264,12 @@ FROM unnest($1::text[], $3::timestamptz[]) AS given (id, made)
 UNION ALL
 SELECT given.id, CASE WHEN message_id IS NULL THEN 0
     WHEN processed_at IS NULL THEN 1
-    WHEN processed_at <= now() - interval '1 hour' THEN 2
-    WHEN txid_status(txid_snapshot_xmax(txid_current_snapshot())
-      - ((txid_snapshot_xmax(txid_current_snapshot()) - record.xmin::text::bigint + 2147483648) & 4294967295)
-      + 2147483648) = 'in progress' THEN 3
+    WHEN CASE WHEN txid_current_if_assigned() IS NULL OR NOT (processed_at BETWEEN now() - interval '1 hour' AND statement_timestamp() + interval '1 hour') THEN false
+      WHEN ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295) > 2147483647 THEN false
+      WHEN txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295)
+        < greatest(txid_snapshot_xmax(txid_current_snapshot()), txid_current_if_assigned() + 1)
+      THEN txid_status(txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295)) = 'in progress'
+      ELSE true END THEN 3
     ELSE 2 END,
   CASE WHEN processed_at IS NULL AND lease_until < statement_timestamp() THEN (extract(epoch FROM lease_until) * 1000000)::bigint
     WHEN isfinite(processed_at) AND processed_at < statement_timestamp() - make_interval(secs => 2592000) THEN (extract(epoch FROM processed_at) * 1000000)::bigint END,

@@ -1,0 +1,441 @@
+-- Claim.One
+WITH bounded AS MATERIALIZED (
+  SELECT current_setting('lock_timeout') AS lock_timeout, set_config('lock_timeout', $3::text, true),
+    set_config('txidem.claim', current_setting('role'), true),
+    set_config('idle_in_transaction_session_timeout',
+    CASE WHEN current_setting('idle_in_transaction_session_timeout') <> '0'
+      AND current_setting('idle_in_transaction_session_timeout')::interval < $4::text::interval
+      THEN current_setting('idle_in_transaction_session_timeout') ELSE $4::text END, true)
+),
+fitting AS (
+  INSERT INTO "public"."bq_idempotency" (message_id, state)
+  SELECT left($1::text, 255), 'seen' FROM bounded JOIN (SELECT) AS short ON length($1::text) <= 255
+  ON CONFLICT (message_id) DO NOTHING
+  RETURNING 1
+),
+before AS (SELECT * FROM fitting UNION ALL SELECT 1 FROM bounded WHERE length($1::text) > 255),
+claim AS (
+  INSERT INTO "public"."txidem_messages" (message_id, consumer, processed_at)
+  SELECT $1::text, $2::text, statement_timestamp() FROM bounded, before
+  ON CONFLICT (message_id, consumer) DO NOTHING
+  RETURNING 1
+)
+SELECT set_config('lock_timeout', bounded.lock_timeout, true),
+  unnest(CASE WHEN current_setting('synchronous_standby_names', true) <> ''
+    AND current_setting('synchronous_commit') NOT IN ('off', 'local')
+    THEN ARRAY[(date_part('epoch', pg_postmaster_start_time()) * 1e6)::int8, 0] ELSE ARRAY[0] END) FROM claim, bounded;
+
+-- Claim.Pipeline
+WITH bounded AS MATERIALIZED (
+  SELECT current_setting('lock_timeout') AS lock_timeout, set_config('lock_timeout', $3::text, true),
+    set_config('txidem.claim', current_setting('role'), true),
+    set_config('idle_in_transaction_session_timeout',
+    CASE WHEN current_setting('idle_in_transaction_session_timeout') <> '0'
+      AND current_setting('idle_in_transaction_session_timeout')::interval < $4::text::interval
+      THEN current_setting('idle_in_transaction_session_timeout') ELSE $4::text END, true)
+),
+fitting AS (
+  INSERT INTO "public"."bq_idempotency" (message_id, state)
+  SELECT left($1::text, 255), 'seen' FROM bounded JOIN (SELECT) AS short ON length($1::text) <= 255
+  ON CONFLICT (message_id) DO NOTHING
+  RETURNING 1
+),
+before AS (SELECT * FROM fitting UNION ALL SELECT 1 FROM bounded WHERE length($1::text) > 255),
+claim AS (
+  INSERT INTO "public"."txidem_messages" (message_id, consumer, processed_at)
+  SELECT $1::text, $2::text, statement_timestamp() FROM bounded, before
+  ON CONFLICT (message_id, consumer) DO NOTHING
+  RETURNING 1
+)
+SELECT (CASE WHEN claimed.n = 1 THEN '1' ELSE 'txidem: not claimed, a duplicate most likely' END)::int,
+  set_config('lock_timeout', bounded.lock_timeout, true),
+  unnest(CASE WHEN current_setting('synchronous_standby_names', true) <> ''
+    AND current_setting('synchronous_commit') NOT IN ('off', 'local')
+    THEN ARRAY[(date_part('epoch', pg_postmaster_start_time()) * 1e6)::int8, 0] ELSE ARRAY[0] END)
+FROM (SELECT count(*) AS n FROM claim) AS claimed, bounded;
+
+-- Claim.Many
+WITH bounded AS MATERIALIZED (
+  SELECT current_setting('lock_timeout') AS lock_timeout, set_config('lock_timeout', $3::text, true),
+    set_config('txidem.claim', current_setting('role'), true),
+    set_config('idle_in_transaction_session_timeout',
+    CASE WHEN current_setting('idle_in_transaction_session_timeout') <> '0'
+      AND current_setting('idle_in_transaction_session_timeout')::interval < $4::text::interval
+      THEN current_setting('idle_in_transaction_session_timeout') ELSE $4::text END, true)
+),
+fitting AS (
+  INSERT INTO "public"."bq_idempotency" (message_id, state)
+  SELECT given.id, 'seen' FROM bounded, unnest($1::text[]) AS given (id) JOIN (SELECT) AS short ON length(given.id) <= 255
+  ON CONFLICT (message_id) DO NOTHING
+  RETURNING message_id
+),
+before AS (SELECT * FROM fitting UNION ALL SELECT id FROM unnest($1::text[]) AS id WHERE length(id) > 255),
+claim AS (
+  INSERT INTO "public"."txidem_messages" (message_id, consumer, processed_at)
+  SELECT given.id, $2::text, statement_timestamp() FROM bounded, unnest($1::text[]) AS given (id) JOIN before ON before.message_id = given.id
+  ON CONFLICT (message_id, consumer) DO NOTHING
+  RETURNING message_id
+)
+SELECT claimed.ids, set_config('lock_timeout', bounded.lock_timeout, true),
+  CASE WHEN current_setting('synchronous_standby_names', true) <> ''
+    AND current_setting('synchronous_commit') NOT IN ('off', 'local')
+    THEN (date_part('epoch', pg_postmaster_start_time()) * 1e6)::int8 ELSE 0 END
+FROM (SELECT array_agg(message_id) AS ids FROM claim) AS claimed, bounded;
+
+-- Claim.Joined
+WITH bounded AS MATERIALIZED (
+  SELECT current_setting('lock_timeout') AS lock_timeout, set_config('lock_timeout', $3::text, true)
+),
+fitting AS (
+  INSERT INTO "public"."bq_idempotency" (message_id, state)
+  SELECT left($1::text, 255), 'seen' FROM bounded JOIN (SELECT) AS short ON length($1::text) <= 255
+  ON CONFLICT (message_id) DO NOTHING
+  RETURNING 1
+),
+before AS (SELECT * FROM fitting UNION ALL SELECT 1 FROM bounded WHERE length($1::text) > 255),
+claim AS (
+  INSERT INTO "public"."txidem_messages" (message_id, consumer, processed_at)
+  SELECT $1::text, $2::text, statement_timestamp() FROM bounded, before
+  ON CONFLICT (message_id, consumer) DO NOTHING
+  RETURNING 1
+)
+SELECT claimed.n, set_config('lock_timeout', bounded.lock_timeout, true),
+  CASE WHEN current_setting('synchronous_standby_names', true) <> ''
+    AND current_setting('synchronous_commit') NOT IN ('off', 'local')
+    THEN (date_part('epoch', pg_postmaster_start_time()) * 1e6)::int8 ELSE 0 END
+FROM (SELECT count(*) AS n FROM claim) AS claimed, bounded;
+
+-- ClaimTimed.One
+WITH bounded AS MATERIALIZED (
+  SELECT current_setting('lock_timeout') AS lock_timeout, set_config('lock_timeout', $3::text, true),
+    set_config('txidem.claim', current_setting('role'), true),
+    set_config('idle_in_transaction_session_timeout',
+    CASE WHEN current_setting('idle_in_transaction_session_timeout') <> '0'
+      AND current_setting('idle_in_transaction_session_timeout')::interval < $4::text::interval
+      THEN current_setting('idle_in_transaction_session_timeout') ELSE $4::text END, true)
+),
+fitting AS (
+  INSERT INTO "public"."bq_idempotency" (message_id, state)
+  SELECT left($1::text, 255), 'seen' FROM bounded JOIN (SELECT) AS short ON length($1::text) <= 255
+  WHERE $5::timestamptz BETWEEN '-infinity' AND 'infinity'
+    AND ($5::timestamptz > statement_timestamp() - make_interval(secs => 0) OR CASE WHEN coalesce(has_table_privilege(to_regclass('"public"."txidem_messages_horizon"'), 'SELECT'), false) THEN 1 ELSE 0 END + CASE WHEN coalesce(has_table_privilege(to_regclass('"public"."bq_idempotency_horizon"'), 'SELECT'), false) THEN 2 ELSE 0 END = 0)
+  ON CONFLICT (message_id) DO NOTHING
+  RETURNING 1
+),
+before AS (SELECT * FROM fitting UNION ALL SELECT 1 FROM bounded WHERE length($1::text) > 255),
+claim AS (
+  INSERT INTO "public"."txidem_messages" (message_id, consumer, processed_at)
+  SELECT $1::text, $2::text, statement_timestamp() FROM bounded, before
+  WHERE $5::timestamptz BETWEEN '-infinity' AND 'infinity'
+    AND ($5::timestamptz > statement_timestamp() - make_interval(secs => 0) OR CASE WHEN coalesce(has_table_privilege(to_regclass('"public"."txidem_messages_horizon"'), 'SELECT'), false) THEN 1 ELSE 0 END + CASE WHEN coalesce(has_table_privilege(to_regclass('"public"."bq_idempotency_horizon"'), 'SELECT'), false) THEN 2 ELSE 0 END = 0)
+  ON CONFLICT (message_id, consumer) DO NOTHING
+  RETURNING 1
+)
+SELECT set_config('lock_timeout', bounded.lock_timeout, true),
+  unnest(CASE WHEN current_setting('synchronous_standby_names', true) <> ''
+    AND current_setting('synchronous_commit') NOT IN ('off', 'local')
+    THEN ARRAY[(date_part('epoch', pg_postmaster_start_time()) * 1e6)::int8, 0] ELSE ARRAY[0] END) FROM claim, bounded;
+
+-- ClaimTimed.Pipeline
+WITH bounded AS MATERIALIZED (
+  SELECT current_setting('lock_timeout') AS lock_timeout, set_config('lock_timeout', $3::text, true),
+    set_config('txidem.claim', current_setting('role'), true),
+    set_config('idle_in_transaction_session_timeout',
+    CASE WHEN current_setting('idle_in_transaction_session_timeout') <> '0'
+      AND current_setting('idle_in_transaction_session_timeout')::interval < $4::text::interval
+      THEN current_setting('idle_in_transaction_session_timeout') ELSE $4::text END, true)
+),
+fitting AS (
+  INSERT INTO "public"."bq_idempotency" (message_id, state)
+  SELECT left($1::text, 255), 'seen' FROM bounded JOIN (SELECT) AS short ON length($1::text) <= 255
+  WHERE $5::timestamptz BETWEEN '-infinity' AND 'infinity'
+    AND ($5::timestamptz > statement_timestamp() - make_interval(secs => 0) OR CASE WHEN coalesce(has_table_privilege(to_regclass('"public"."txidem_messages_horizon"'), 'SELECT'), false) THEN 1 ELSE 0 END + CASE WHEN coalesce(has_table_privilege(to_regclass('"public"."bq_idempotency_horizon"'), 'SELECT'), false) THEN 2 ELSE 0 END = 0)
+  ON CONFLICT (message_id) DO NOTHING
+  RETURNING 1
+),
+before AS (SELECT * FROM fitting UNION ALL SELECT 1 FROM bounded WHERE length($1::text) > 255),
+claim AS (
+  INSERT INTO "public"."txidem_messages" (message_id, consumer, processed_at)
+  SELECT $1::text, $2::text, statement_timestamp() FROM bounded, before
+  WHERE $5::timestamptz BETWEEN '-infinity' AND 'infinity'
+    AND ($5::timestamptz > statement_timestamp() - make_interval(secs => 0) OR CASE WHEN coalesce(has_table_privilege(to_regclass('"public"."txidem_messages_horizon"'), 'SELECT'), false) THEN 1 ELSE 0 END + CASE WHEN coalesce(has_table_privilege(to_regclass('"public"."bq_idempotency_horizon"'), 'SELECT'), false) THEN 2 ELSE 0 END = 0)
+  ON CONFLICT (message_id, consumer) DO NOTHING
+  RETURNING 1
+)
+SELECT (CASE WHEN claimed.n = 1 THEN '1' ELSE 'txidem: not claimed, a duplicate most likely' END)::int,
+  set_config('lock_timeout', bounded.lock_timeout, true),
+  unnest(CASE WHEN current_setting('synchronous_standby_names', true) <> ''
+    AND current_setting('synchronous_commit') NOT IN ('off', 'local')
+    THEN ARRAY[(date_part('epoch', pg_postmaster_start_time()) * 1e6)::int8, 0] ELSE ARRAY[0] END)
+FROM (SELECT count(*) AS n FROM claim) AS claimed, bounded;
+
+-- ClaimTimed.Many
+WITH bounded AS MATERIALIZED (
+  SELECT current_setting('lock_timeout') AS lock_timeout, set_config('lock_timeout', $3::text, true),
+    set_config('txidem.claim', current_setting('role'), true),
+    set_config('idle_in_transaction_session_timeout',
+    CASE WHEN current_setting('idle_in_transaction_session_timeout') <> '0'
+      AND current_setting('idle_in_transaction_session_timeout')::interval < $4::text::interval
+      THEN current_setting('idle_in_transaction_session_timeout') ELSE $4::text END, true)
+),
+fitting AS (
+  INSERT INTO "public"."bq_idempotency" (message_id, state)
+  SELECT given.id, 'seen' FROM bounded, unnest($1::text[], $5::timestamptz[]) AS given (id, made) JOIN (SELECT) AS short ON length(given.id) <= 255
+  WHERE given.made BETWEEN '-infinity' AND 'infinity'
+    AND (given.made > statement_timestamp() - make_interval(secs => 0) OR CASE WHEN coalesce(has_table_privilege(to_regclass('"public"."txidem_messages_horizon"'), 'SELECT'), false) THEN 1 ELSE 0 END + CASE WHEN coalesce(has_table_privilege(to_regclass('"public"."bq_idempotency_horizon"'), 'SELECT'), false) THEN 2 ELSE 0 END = 0)
+  ON CONFLICT (message_id) DO NOTHING
+  RETURNING message_id
+),
+before AS (SELECT * FROM fitting UNION ALL SELECT id FROM unnest($1::text[]) AS id WHERE length(id) > 255),
+claim AS (
+  INSERT INTO "public"."txidem_messages" (message_id, consumer, processed_at)
+  SELECT given.id, $2::text, statement_timestamp() FROM bounded, unnest($1::text[], $5::timestamptz[]) AS given (id, made) JOIN before ON before.message_id = given.id
+  WHERE given.made BETWEEN '-infinity' AND 'infinity'
+    AND (given.made > statement_timestamp() - make_interval(secs => 0) OR CASE WHEN coalesce(has_table_privilege(to_regclass('"public"."txidem_messages_horizon"'), 'SELECT'), false) THEN 1 ELSE 0 END + CASE WHEN coalesce(has_table_privilege(to_regclass('"public"."bq_idempotency_horizon"'), 'SELECT'), false) THEN 2 ELSE 0 END = 0)
+  ON CONFLICT (message_id, consumer) DO NOTHING
+  RETURNING message_id
+)
+SELECT claimed.ids, set_config('lock_timeout', bounded.lock_timeout, true),
+  CASE WHEN current_setting('synchronous_standby_names', true) <> ''
+    AND current_setting('synchronous_commit') NOT IN ('off', 'local')
+    THEN (date_part('epoch', pg_postmaster_start_time()) * 1e6)::int8 ELSE 0 END
+FROM (SELECT array_agg(message_id) AS ids FROM claim) AS claimed, bounded;
+
+-- ClaimTimed.Joined
+WITH bounded AS MATERIALIZED (
+  SELECT current_setting('lock_timeout') AS lock_timeout, set_config('lock_timeout', $3::text, true)
+),
+fitting AS (
+  INSERT INTO "public"."bq_idempotency" (message_id, state)
+  SELECT left($1::text, 255), 'seen' FROM bounded JOIN (SELECT) AS short ON length($1::text) <= 255
+  WHERE $4::timestamptz BETWEEN '-infinity' AND 'infinity'
+    AND ($4::timestamptz > statement_timestamp() - make_interval(secs => 0) OR CASE WHEN coalesce(has_table_privilege(to_regclass('"public"."txidem_messages_horizon"'), 'SELECT'), false) THEN 1 ELSE 0 END + CASE WHEN coalesce(has_table_privilege(to_regclass('"public"."bq_idempotency_horizon"'), 'SELECT'), false) THEN 2 ELSE 0 END = 0)
+  ON CONFLICT (message_id) DO NOTHING
+  RETURNING 1
+),
+before AS (SELECT * FROM fitting UNION ALL SELECT 1 FROM bounded WHERE length($1::text) > 255),
+claim AS (
+  INSERT INTO "public"."txidem_messages" (message_id, consumer, processed_at)
+  SELECT $1::text, $2::text, statement_timestamp() FROM bounded, before
+  WHERE $4::timestamptz BETWEEN '-infinity' AND 'infinity'
+    AND ($4::timestamptz > statement_timestamp() - make_interval(secs => 0) OR CASE WHEN coalesce(has_table_privilege(to_regclass('"public"."txidem_messages_horizon"'), 'SELECT'), false) THEN 1 ELSE 0 END + CASE WHEN coalesce(has_table_privilege(to_regclass('"public"."bq_idempotency_horizon"'), 'SELECT'), false) THEN 2 ELSE 0 END = 0)
+  ON CONFLICT (message_id, consumer) DO NOTHING
+  RETURNING 1
+)
+SELECT claimed.n, set_config('lock_timeout', bounded.lock_timeout, true),
+  CASE WHEN current_setting('synchronous_standby_names', true) <> ''
+    AND current_setting('synchronous_commit') NOT IN ('off', 'local')
+    THEN (date_part('epoch', pg_postmaster_start_time()) * 1e6)::int8 ELSE 0 END
+FROM (SELECT count(*) AS n FROM claim) AS claimed, bounded;
+
+-- Clear
+WITH bounded AS MATERIALIZED (
+  SELECT current_setting('lock_timeout') AS lock_timeout, set_config('lock_timeout', $3::text, true)
+),
+before AS (
+  DELETE FROM "public"."bq_idempotency" AS record USING bounded
+  WHERE message_id = $1::text AND $2::text IS NOT NULL AND CASE WHEN ((CASE WHEN state = 'seen' THEN timestamptz '9999-12-31 00:00+00' ELSE to_timestamp(expires_at) END) = $4::timestamptz OR (CASE WHEN state = 'seen' THEN timestamptz '9999-12-31 00:00+00' ELSE to_timestamp(expires_at) END) < $4::timestamptz AND NOT $5::boolean)
+      OR (CASE WHEN state = 'seen' THEN timestamptz '9999-12-31 00:00+00' END) IS NOT NULL AND $5::boolean THEN true
+    ELSE CASE WHEN txid_current_if_assigned() IS NULL OR NOT (true) THEN false
+      WHEN ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295) > 2147483647 THEN false
+      WHEN txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295)
+        < greatest(txid_snapshot_xmax(txid_current_snapshot()), txid_current_if_assigned() + 1)
+      THEN txid_status(txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295)) = 'in progress'
+      ELSE record.xmin IN (SELECT transactionid FROM pg_catalog.pg_locks WHERE pid = pg_backend_pid()) END END
+  RETURNING 1
+),
+claim AS (
+  DELETE FROM "public"."txidem_messages" AS record USING bounded
+  WHERE message_id = $1::text AND consumer = $2::text AND (coalesce(processed_at, (to_jsonb(record) ->> 'lease_until')::timestamptz) = $4::timestamptz OR coalesce(processed_at, (to_jsonb(record) ->> 'lease_until')::timestamptz) < $4::timestamptz AND NOT $5::boolean)
+  RETURNING 1
+)
+SELECT claimed.n, set_config('lock_timeout', bounded.lock_timeout, true),
+  CASE WHEN current_setting('synchronous_standby_names', true) <> ''
+    AND current_setting('synchronous_commit') NOT IN ('off', 'local')
+    THEN (date_part('epoch', pg_postmaster_start_time()) * 1e6)::int8 ELSE 0 END
+FROM (SELECT count(*) AS n FROM claim) AS claimed, bounded;
+
+-- Look.One
+SELECT state, expired, clock, other, server FROM (
+SELECT 1, own.* FROM (SELECT CASE WHEN message_id IS NULL THEN 0
+    WHEN processed_at IS NULL THEN 1
+    WHEN CASE WHEN txid_current_if_assigned() IS NULL OR NOT (processed_at BETWEEN now() - interval '1 hour' AND statement_timestamp() + interval '1 hour') THEN false
+      WHEN ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295) > 2147483647 THEN false
+      WHEN txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295)
+        < greatest(txid_snapshot_xmax(txid_current_snapshot()), txid_current_if_assigned() + 1)
+      THEN txid_status(txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295)) = 'in progress'
+      ELSE processed_at BETWEEN now() AND statement_timestamp() END THEN 3
+    ELSE 2 END,
+  CASE WHEN processed_at IS NULL AND (to_jsonb(record) ->> 'lease_until')::timestamptz < statement_timestamp() THEN (extract(epoch FROM (to_jsonb(record) ->> 'lease_until')::timestamptz) * 1000000)::bigint END,
+  0, false, CASE WHEN current_setting('synchronous_standby_names', true) <> ''
+    AND current_setting('synchronous_commit') NOT IN ('off', 'local') AND current_setting('in_hot_standby') = 'off'
+    THEN (date_part('epoch', pg_postmaster_start_time()) * 1e6)::int8 ELSE 0 END
+FROM "public"."txidem_messages" AS record WHERE message_id = $1::text AND consumer = $2::text) AS own
+UNION ALL
+SELECT 2, before.* FROM (SELECT CASE WHEN message_id IS NULL THEN 0
+    WHEN (CASE WHEN state = 'seen' THEN timestamptz '9999-12-31 00:00+00' END) IS NULL THEN 1
+    WHEN CASE WHEN txid_current_if_assigned() IS NULL OR NOT (true) THEN false
+      WHEN ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295) > 2147483647 THEN false
+      WHEN txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295)
+        < greatest(txid_snapshot_xmax(txid_current_snapshot()), txid_current_if_assigned() + 1)
+      THEN txid_status(txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295)) = 'in progress'
+      ELSE record.xmin IN (SELECT transactionid FROM pg_catalog.pg_locks WHERE pid = pg_backend_pid()) END THEN 3
+    ELSE 2 END,
+  CASE WHEN state <> 'seen' AND expires_at + 1 <= extract(epoch FROM statement_timestamp()) THEN expires_at * 1000000 END,
+  0, false, CASE WHEN current_setting('synchronous_standby_names', true) <> ''
+    AND current_setting('synchronous_commit') NOT IN ('off', 'local') AND current_setting('in_hot_standby') = 'off'
+    THEN (date_part('epoch', pg_postmaster_start_time()) * 1e6)::int8 ELSE 0 END
+FROM "public"."bq_idempotency" AS record WHERE message_id = $1::text AND $2::text IS NOT NULL) AS before
+) AS found (place, state, expired, clock, other, server) ORDER BY state = 0, place = 2 AND state = 3, expired IS NOT NULL, expired DESC, other DESC, place LIMIT 1;
+
+-- Look.Many
+SELECT DISTINCT ON (id) id, state, expired, clock, other, server FROM (
+SELECT 1, own.* FROM (SELECT message_id, CASE WHEN message_id IS NULL THEN 0
+    WHEN processed_at IS NULL THEN 1
+    WHEN CASE WHEN txid_current_if_assigned() IS NULL OR NOT (processed_at BETWEEN now() - interval '1 hour' AND statement_timestamp() + interval '1 hour') THEN false
+      WHEN ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295) > 2147483647 THEN false
+      WHEN txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295)
+        < greatest(txid_snapshot_xmax(txid_current_snapshot()), txid_current_if_assigned() + 1)
+      THEN txid_status(txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295)) = 'in progress'
+      ELSE processed_at BETWEEN now() AND statement_timestamp() END THEN 3
+    ELSE 2 END,
+  CASE WHEN processed_at IS NULL AND (to_jsonb(record) ->> 'lease_until')::timestamptz < statement_timestamp() THEN (extract(epoch FROM (to_jsonb(record) ->> 'lease_until')::timestamptz) * 1000000)::bigint END,
+  0, false, CASE WHEN current_setting('synchronous_standby_names', true) <> ''
+    AND current_setting('synchronous_commit') NOT IN ('off', 'local') AND current_setting('in_hot_standby') = 'off'
+    THEN (date_part('epoch', pg_postmaster_start_time()) * 1e6)::int8 ELSE 0 END
+FROM "public"."txidem_messages" AS record WHERE message_id = ANY ($1::text[]) AND consumer = $2::text) AS own
+UNION ALL
+SELECT 2, before.* FROM (SELECT message_id, CASE WHEN message_id IS NULL THEN 0
+    WHEN (CASE WHEN state = 'seen' THEN timestamptz '9999-12-31 00:00+00' END) IS NULL THEN 1
+    WHEN CASE WHEN txid_current_if_assigned() IS NULL OR NOT (true) THEN false
+      WHEN ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295) > 2147483647 THEN false
+      WHEN txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295)
+        < greatest(txid_snapshot_xmax(txid_current_snapshot()), txid_current_if_assigned() + 1)
+      THEN txid_status(txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295)) = 'in progress'
+      ELSE record.xmin IN (SELECT transactionid FROM pg_catalog.pg_locks WHERE pid = pg_backend_pid()) END THEN 3
+    ELSE 2 END,
+  CASE WHEN state <> 'seen' AND expires_at + 1 <= extract(epoch FROM statement_timestamp()) THEN expires_at * 1000000 END,
+  0, false, CASE WHEN current_setting('synchronous_standby_names', true) <> ''
+    AND current_setting('synchronous_commit') NOT IN ('off', 'local') AND current_setting('in_hot_standby') = 'off'
+    THEN (date_part('epoch', pg_postmaster_start_time()) * 1e6)::int8 ELSE 0 END
+FROM "public"."bq_idempotency" AS record WHERE message_id = ANY ($1::text[]) AND $2::text IS NOT NULL) AS before
+) AS found (place, id, state, expired, clock, other, server) ORDER BY id, state = 0, place = 2 AND state = 3, expired IS NOT NULL, expired DESC, other DESC, place;
+
+-- LookTimed.One
+SELECT state, expired, clock, other, server FROM (
+SELECT 1, own.* FROM (SELECT CASE WHEN message_id IS NULL THEN 0
+    WHEN processed_at IS NULL THEN 1
+    WHEN CASE WHEN txid_current_if_assigned() IS NULL OR NOT (processed_at BETWEEN now() - interval '1 hour' AND statement_timestamp() + interval '1 hour') THEN false
+      WHEN ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295) > 2147483647 THEN false
+      WHEN txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295)
+        < greatest(txid_snapshot_xmax(txid_current_snapshot()), txid_current_if_assigned() + 1)
+      THEN txid_status(txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295)) = 'in progress'
+      ELSE processed_at BETWEEN now() AND statement_timestamp() END THEN 3
+    ELSE 2 END,
+  CASE WHEN processed_at IS NULL AND (to_jsonb(record) ->> 'lease_until')::timestamptz < statement_timestamp() THEN (extract(epoch FROM (to_jsonb(record) ->> 'lease_until')::timestamptz) * 1000000)::bigint END,
+  CASE WHEN given.made < '-infinity' THEN 1 WHEN given.made > 'infinity' THEN 2
+    WHEN given.made <= statement_timestamp() - make_interval(secs => 0) THEN coalesce(4 + nullif(CASE WHEN coalesce(has_table_privilege(to_regclass('"public"."txidem_messages_horizon"'), 'SELECT'), false) THEN 1 ELSE 0 END + CASE WHEN coalesce(has_table_privilege(to_regclass('"public"."bq_idempotency_horizon"'), 'SELECT'), false) THEN 2 ELSE 0 END, 0), 0) ELSE 0 END, false, CASE WHEN current_setting('synchronous_standby_names', true) <> ''
+    AND current_setting('synchronous_commit') NOT IN ('off', 'local') AND current_setting('in_hot_standby') = 'off'
+    THEN (date_part('epoch', pg_postmaster_start_time()) * 1e6)::int8 ELSE 0 END
+FROM (SELECT $3::timestamptz AS made) AS given
+LEFT JOIN "public"."txidem_messages" AS record ON message_id = $1::text AND consumer = $2::text) AS own
+UNION ALL
+SELECT 2, before.* FROM (SELECT CASE WHEN message_id IS NULL THEN 0
+    WHEN (CASE WHEN state = 'seen' THEN timestamptz '9999-12-31 00:00+00' END) IS NULL THEN 1
+    WHEN CASE WHEN txid_current_if_assigned() IS NULL OR NOT (true) THEN false
+      WHEN ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295) > 2147483647 THEN false
+      WHEN txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295)
+        < greatest(txid_snapshot_xmax(txid_current_snapshot()), txid_current_if_assigned() + 1)
+      THEN txid_status(txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295)) = 'in progress'
+      ELSE record.xmin IN (SELECT transactionid FROM pg_catalog.pg_locks WHERE pid = pg_backend_pid()) END THEN 3
+    ELSE 2 END,
+  CASE WHEN state <> 'seen' AND expires_at + 1 <= extract(epoch FROM statement_timestamp()) THEN expires_at * 1000000 END,
+  CASE WHEN given.made < '-infinity' THEN 1 WHEN given.made > 'infinity' THEN 2
+    WHEN given.made <= statement_timestamp() - make_interval(secs => 0) THEN coalesce(4 + nullif(CASE WHEN coalesce(has_table_privilege(to_regclass('"public"."txidem_messages_horizon"'), 'SELECT'), false) THEN 1 ELSE 0 END + CASE WHEN coalesce(has_table_privilege(to_regclass('"public"."bq_idempotency_horizon"'), 'SELECT'), false) THEN 2 ELSE 0 END, 0), 0) ELSE 0 END, false, CASE WHEN current_setting('synchronous_standby_names', true) <> ''
+    AND current_setting('synchronous_commit') NOT IN ('off', 'local') AND current_setting('in_hot_standby') = 'off'
+    THEN (date_part('epoch', pg_postmaster_start_time()) * 1e6)::int8 ELSE 0 END
+FROM (SELECT $3::timestamptz AS made) AS given
+LEFT JOIN "public"."bq_idempotency" AS record ON message_id = $1::text AND $2::text IS NOT NULL) AS before
+) AS found (place, state, expired, clock, other, server) ORDER BY state = 0, place = 2 AND state = 3, expired IS NOT NULL, expired DESC, other DESC, place LIMIT 1;
+
+-- LookTimed.Many
+SELECT DISTINCT ON (id) id, state, expired, clock, other, server FROM (
+SELECT 1, own.* FROM (SELECT given.id, 0, NULL::bigint,
+  CASE WHEN given.made < '-infinity' THEN 1 WHEN given.made > 'infinity' THEN 2
+    WHEN given.made <= statement_timestamp() - make_interval(secs => 0) THEN coalesce(4 + nullif(CASE WHEN coalesce(has_table_privilege(to_regclass('"public"."txidem_messages_horizon"'), 'SELECT'), false) THEN 1 ELSE 0 END + CASE WHEN coalesce(has_table_privilege(to_regclass('"public"."bq_idempotency_horizon"'), 'SELECT'), false) THEN 2 ELSE 0 END, 0), 0) ELSE 0 END, false, 0
+FROM unnest($1::text[], $3::timestamptz[]) AS given (id, made)
+UNION ALL
+SELECT given.id, CASE WHEN message_id IS NULL THEN 0
+    WHEN processed_at IS NULL THEN 1
+    WHEN CASE WHEN txid_current_if_assigned() IS NULL OR NOT (processed_at BETWEEN now() - interval '1 hour' AND statement_timestamp() + interval '1 hour') THEN false
+      WHEN ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295) > 2147483647 THEN false
+      WHEN txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295)
+        < greatest(txid_snapshot_xmax(txid_current_snapshot()), txid_current_if_assigned() + 1)
+      THEN txid_status(txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295)) = 'in progress'
+      ELSE processed_at BETWEEN now() AND statement_timestamp() END THEN 3
+    ELSE 2 END,
+  CASE WHEN processed_at IS NULL AND (to_jsonb(record) ->> 'lease_until')::timestamptz < statement_timestamp() THEN (extract(epoch FROM (to_jsonb(record) ->> 'lease_until')::timestamptz) * 1000000)::bigint END,
+  CASE WHEN given.made < '-infinity' THEN 1 WHEN given.made > 'infinity' THEN 2
+    WHEN given.made <= statement_timestamp() - make_interval(secs => 0) THEN coalesce(4 + nullif(CASE WHEN coalesce(has_table_privilege(to_regclass('"public"."txidem_messages_horizon"'), 'SELECT'), false) THEN 1 ELSE 0 END + CASE WHEN coalesce(has_table_privilege(to_regclass('"public"."bq_idempotency_horizon"'), 'SELECT'), false) THEN 2 ELSE 0 END, 0), 0) ELSE 0 END, false, CASE WHEN current_setting('synchronous_standby_names', true) <> ''
+    AND current_setting('synchronous_commit') NOT IN ('off', 'local') AND current_setting('in_hot_standby') = 'off'
+    THEN (date_part('epoch', pg_postmaster_start_time()) * 1e6)::int8 ELSE 0 END
+FROM unnest($1::text[], $3::timestamptz[]) AS given (id, made) JOIN "public"."txidem_messages" AS record ON message_id = given.id AND consumer = $2::text) AS own
+UNION ALL
+SELECT 2, before.* FROM (SELECT given.id, 0, NULL::bigint,
+  CASE WHEN given.made < '-infinity' THEN 1 WHEN given.made > 'infinity' THEN 2
+    WHEN given.made <= statement_timestamp() - make_interval(secs => 0) THEN coalesce(4 + nullif(CASE WHEN coalesce(has_table_privilege(to_regclass('"public"."txidem_messages_horizon"'), 'SELECT'), false) THEN 1 ELSE 0 END + CASE WHEN coalesce(has_table_privilege(to_regclass('"public"."bq_idempotency_horizon"'), 'SELECT'), false) THEN 2 ELSE 0 END, 0), 0) ELSE 0 END, false, 0
+FROM unnest($1::text[], $3::timestamptz[]) AS given (id, made)
+UNION ALL
+SELECT given.id, CASE WHEN message_id IS NULL THEN 0
+    WHEN (CASE WHEN state = 'seen' THEN timestamptz '9999-12-31 00:00+00' END) IS NULL THEN 1
+    WHEN CASE WHEN txid_current_if_assigned() IS NULL OR NOT (true) THEN false
+      WHEN ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295) > 2147483647 THEN false
+      WHEN txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295)
+        < greatest(txid_snapshot_xmax(txid_current_snapshot()), txid_current_if_assigned() + 1)
+      THEN txid_status(txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295)) = 'in progress'
+      ELSE record.xmin IN (SELECT transactionid FROM pg_catalog.pg_locks WHERE pid = pg_backend_pid()) END THEN 3
+    ELSE 2 END,
+  CASE WHEN state <> 'seen' AND expires_at + 1 <= extract(epoch FROM statement_timestamp()) THEN expires_at * 1000000 END,
+  CASE WHEN given.made < '-infinity' THEN 1 WHEN given.made > 'infinity' THEN 2
+    WHEN given.made <= statement_timestamp() - make_interval(secs => 0) THEN coalesce(4 + nullif(CASE WHEN coalesce(has_table_privilege(to_regclass('"public"."txidem_messages_horizon"'), 'SELECT'), false) THEN 1 ELSE 0 END + CASE WHEN coalesce(has_table_privilege(to_regclass('"public"."bq_idempotency_horizon"'), 'SELECT'), false) THEN 2 ELSE 0 END, 0), 0) ELSE 0 END, false, CASE WHEN current_setting('synchronous_standby_names', true) <> ''
+    AND current_setting('synchronous_commit') NOT IN ('off', 'local') AND current_setting('in_hot_standby') = 'off'
+    THEN (date_part('epoch', pg_postmaster_start_time()) * 1e6)::int8 ELSE 0 END
+FROM unnest($1::text[], $3::timestamptz[]) AS given (id, made) JOIN "public"."bq_idempotency" AS record ON message_id = given.id AND $2::text IS NOT NULL) AS before
+) AS found (place, id, state, expired, clock, other, server) ORDER BY id, state = 0, place = 2 AND state = 3, expired IS NOT NULL, expired DESC, other DESC, place;
+
+-- Mark
+SELECT set_config('txidem.claim', current_setting('role'), true) ||
+  set_config('idle_in_transaction_session_timeout',
+    CASE WHEN current_setting('idle_in_transaction_session_timeout') <> '0'
+      AND current_setting('idle_in_transaction_session_timeout')::interval < $1::text::interval
+      THEN current_setting('idle_in_transaction_session_timeout') ELSE $1::text END, true),
+  unnest(CASE WHEN current_setting('synchronous_standby_names', true) <> ''
+    AND current_setting('synchronous_commit') NOT IN ('off', 'local')
+    THEN ARRAY[(date_part('epoch', pg_postmaster_start_time()) * 1e6)::int8, 0] ELSE ARRAY[0] END);
+
+-- Delete
+WITH own AS (
+  DELETE FROM "public"."txidem_messages"
+WHERE message_id = $1::text AND consumer = $2::text AND processed_at IS NOT NULL RETURNING 1
+),
+before AS (
+  DELETE FROM "public"."bq_idempotency"
+WHERE message_id = $1::text AND $2::text IS NOT NULL AND (CASE WHEN state = 'seen' THEN timestamptz '9999-12-31 00:00+00' END) IS NOT NULL RETURNING 1
+)
+SELECT 1 FROM own UNION SELECT 1 FROM before;
+
+-- Processed
+SELECT processed FROM (
+SELECT 1, own.* FROM (SELECT (extract(epoch FROM processed_at) * 1000000)::bigint
+FROM "public"."txidem_messages" AS record WHERE message_id = $1::text AND consumer = $2::text AND isfinite(processed_at)) AS own
+UNION ALL
+SELECT 2, before.* FROM (SELECT (extract(epoch FROM (CASE WHEN state = 'seen' THEN timestamptz '9999-12-31 00:00+00' END)) * 1000000)::bigint
+FROM "public"."bq_idempotency" AS record WHERE message_id = $1::text AND $2::text IS NOT NULL AND isfinite((CASE WHEN state = 'seen' THEN timestamptz '9999-12-31 00:00+00' END))) AS before
+) AS found (place, processed) ORDER BY place LIMIT 1;
+
+-- DeleteMany
+WITH before AS (
+  DELETE FROM "public"."bq_idempotency" AS record WHERE message_id = ANY ($1::text[]) AND $2::text IS NOT NULL
+)
+DELETE FROM "public"."txidem_messages" AS record WHERE message_id = ANY ($1::text[]) AND consumer = $2::text;
+
