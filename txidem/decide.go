@@ -121,6 +121,7 @@ var rules = []rule{
 		"the handler was too slow", phaseHandler,
 		func(f *failure) bool { return f.closed && slow(f) != nil }, finalHandler, tooSlow,
 	},
+	{"the handler wrote to a standby", phaseHandler, onStandby, rerun, nil},
 	{"the handler met a conflict", phaseHandler, conflict, rerun, nil},
 	{
 		"the server ended the session", phaseHandler,

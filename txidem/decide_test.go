@@ -76,6 +76,7 @@ var examples = map[string]example{
 	"the handler was too slow": {
 		failure{phase: phaseHandler, err: errIdleEnd, use: handlertx.Use{Lost: errIdleEnd}, closed: true}, finalHandler,
 	},
+	"the handler wrote to a standby": {failure{phase: phaseHandler, err: standbyError{errors.New("read only")}}, rerun},
 	"the handler met a conflict": {
 		failure{phase: phaseHandler, err: pgError("ERROR", pgerr.Serialization)}, rerun,
 	},

@@ -9,6 +9,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/txidem/txidem-go/internal/handlertx"
+	"github.com/txidem/txidem-go/internal/pgerr"
 )
 
 // mode is what a delivery carries through its attempts, and how: a single message, a pipeline, or a part of a batch.
@@ -169,8 +170,7 @@ func (r *run) notOpened(ctx context.Context, err error, closed bool) attemptResu
 // notClaimed is notOpened for a failure on the attempt's connection.
 func (r *run) notClaimed(ctx context.Context, err error) attemptResult {
 	closed := r.tx.conn.Conn().IsClosed()
-	r.tx.rollback(ctx)
-	return r.notOpened(ctx, session{pgx: r.tx.conn}.discardIfReadOnly(ctx, err), closed)
+	return r.notOpened(ctx, r.tx.discardIfReadOnly(ctx, err), closed)
 }
 
 // rolledBack is called with a new claim in hand. When a COMMIT was unknown, that claim proves that it did not take place,
@@ -244,6 +244,9 @@ func withMisuse(err, misuse error) error {
 
 // handlerFailed judges a handler that failed. Its own errors stand; what befell its transaction is tried again.
 func (r *run) handlerFailed(ctx context.Context, err error, use handlertx.Use, closed bool) attemptResult {
+	if r.tx.conn != nil && pgerr.State(err) == pgerr.ReadOnly { // without an id, the first write is the handler's
+		err = r.tx.discardIfReadOnly(ctx, err)
+	}
 	d, err := decide(failure{phase: phaseHandler, err: err, use: use, ctxErr: ctx.Err(), closed: closed})
 	return attemptResult{err: err, decision: d}
 }

@@ -57,6 +57,7 @@ type overSQL struct {
 // would roll back and close the connection by itself then. BEGIN, COMMIT and ROLLBACK have no context of their own.
 type sqlTx struct {
 	*sql.Tx
+	on  session
 	end context.CancelFunc
 }
 
@@ -69,7 +70,7 @@ func (t *sqlTx) within(ctx context.Context, fn func() error) error {
 
 func (s *overSQL) begin(ctx context.Context, conn *sql.Conn) (*sqlTx, error) {
 	lasting, end := context.WithCancel(context.WithoutCancel(ctx))
-	t := &sqlTx{end: end}
+	t := &sqlTx{on: session{sql: conn}, end: end}
 	err := t.within(ctx, func() (err error) {
 		t.Tx, err = conn.BeginTx(lasting, s.opts)
 		return err
@@ -115,7 +116,7 @@ func (s *overSQL) attempt(ctx context.Context, r *run) attemptResult {
 	if !opened {
 		lost := tx.rollback()
 		if err != nil {
-			return r.notOpened(opening, session{sql: conn}.discardIfReadOnly(opening, err), lost != nil)
+			return r.notOpened(opening, tx.on.discardIfReadOnly(opening, err), lost != nil)
 		}
 		return attemptResult{outcome: outcome}
 	}
@@ -173,7 +174,7 @@ func (s *overSQL) underClaim(ctx context.Context, r *run, tx *sqlTx) attemptResu
 	if err != nil {
 		r.doubtful = true // nobody has watched what it sent, and the mark cannot be asked for any more
 		lost := tx.rollback()
-		return r.handlerFailed(ctx, err, handlertx.Use{Lost: lost}, lost != nil)
+		return r.handlerFailed(ctx, tx.on.discardIfReadOnly(ctx, err), handlertx.Use{Lost: lost}, lost != nil)
 	}
 	return r.commit(ctx, func(ctx context.Context) error {
 		err := s.commit(ctx, tx)

@@ -39,6 +39,12 @@ func (s session) discardIfReadOnly(ctx context.Context, err error) error {
 	return err
 }
 
+// discardIfReadOnly rolls back first.
+func (t *transaction) discardIfReadOnly(ctx context.Context, err error) error {
+	t.rollback(ctx)
+	return session{pgx: t.conn}.discardIfReadOnly(ctx, err)
+}
+
 // discard closes the connection, so that its pool replaces it.
 func (s session) discard(ctx context.Context) {
 	s.asPgx(func(conn *pgx.Conn) { _ = conn.Close(ctx) }) // a *sql.DB may borrow its connections from a pgxpool

@@ -39,6 +39,10 @@ func strandedClient(t *testing.T, p *pair) *client {
 
 // strandedEntryPoints write, but are not deliveries with the default configuration.
 var strandedEntryPoints = map[string]entryPoint{
+	"RunSQL, no id": func(ctx context.Context, c *client, _ string) error { return c.runSQL(ctx, c.pgx, "") },
+	"Pipeline, no id": func(ctx context.Context, c *client, _ string) error {
+		return transactionalEntryPoints["Pipeline"](ctx, c, "")
+	},
 	"Forget": func(ctx context.Context, c *client, id string) error { return c.g.Forget(ctx, id) },
 	"ForgetBetween": func(ctx context.Context, c *client, _ string) error {
 		return fixture.ErrorOf(c.g.ForgetBetween(ctx, time.Unix(1, 0), time.Unix(2, 0), fixture.QuickSweep))

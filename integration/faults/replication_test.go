@@ -155,7 +155,7 @@ func TestCancelledWaitInEverySession(t *testing.T) {
 	dsn := p.primary.DSN()
 	require.NoError(t, fixture.ErrorOf(connect(t, dsn).Exec(t.Context(), `CREATE ROLE app LOGIN;
 		GRANT ALL ON txidem_messages, debits, credits TO app; ALTER ROLE app SET client_min_messages = error;
-		UPDATE pg_proc SET proacl = '{}' WHERE proname ~ '^pg_(logical_emit_message|current_wal)'`)))
+		UPDATE pg_proc SET proacl = '{postgres=X/postgres}' WHERE proname ~ '^pg_(logical_emit_message|current_wal)'`)))
 	clients := map[string]*client{
 		"restricted": newClient(t, strings.Replace(dsn, "postgres@", "app@", 1), fixture.Conns(1)),
 		"verbose":    newClient(t, dsn+"&client_min_messages=debug1&log_min_duration_statement=0", fixture.Conns(2)),

@@ -32,7 +32,7 @@ func TestLeasesWithoutTheWALFunctions(t *testing.T) {
 	t.Parallel()
 	w := fixture.New(t)
 	w.Exec(`REVOKE EXECUTE ON FUNCTION pg_current_wal_insert_lsn, pg_current_wal_lsn, pg_current_wal_flush_lsn FROM PUBLIC`)
-	pool := w.DB.Pool(t, w.Role("leases", `GRANT ALL ON txidem_messages TO %s`))
+	pool := w.DB.Pool(t, w.Role("leases", `GRANT ALL ON txidem_messages TO {role}`))
 	for _, layout := range []txidem.Layout{txidem.LayoutPlain, txidem.LayoutDistributed} {
 		g := fixture.NewGuard(t, pool, &txidem.Config{Consumer: fixture.Consumer, Layout: layout})
 		l, _, err := g.Lease(t.Context(), fixture.UUID(), time.Minute)
