@@ -65,12 +65,16 @@ test/example: ## the demo
 test/vet: ## txidemvet, which must also find nothing in this repository's handlers
 	$(GOTEST) ./cmd/txidemvet/...
 	go build -o bin/txidemvet ./cmd/txidemvet
-	go vet -vettool="$(CURDIR)/bin/txidemvet" ./... ./contrib/http ./contrib/river ./contrib/watermill ./examples/payments/...
+	go vet -vettool="$(CURDIR)/bin/txidemvet" ./... ./contrib/http ./contrib/river ./contrib/watermill ./examples/payments/... \
+		./integration/contrib/adoption/...
 
 test/harness: ## the test harness and the fault proxy
 	$(GOTEST) $(FLAGS) ./integration/harness/... ./integration/pgproxy
 
-test/bench: ## the benchmarks' own code
+test/soak/failover: ## 50 failovers to a stalled synchronous standby
+	cd integration && FAULTS_STALLS=50 go test -count=1 -timeout 90m -v -run TestFailoverToAStalledStandby ./faults
+
+bench: ## the benchmarks' own code
 	$(GOTEST) $(FLAGS) ./integration/bench/... ./integration/contrib/peers
 
 test/install: test/imports ## install every shipped module from a git URL and from module zips; fails on a stale pin
@@ -115,6 +119,9 @@ bench/quick: ## the same in a minute, printed only (ARGS=-markdown)
 
 bench/processor: ## what of it is processor time, in two minutes; printed only
 	cd integration && go run ./bench -processor $(ARGS)
+
+bench/regression: ## round trips, WAL and CPU time against a release, with and without a standby; printed only (3 minutes)
+	go test -run '^$$' -bench . -benchtime 1x ./integration/bench/regression $(ARGS)
 
 bench/size: ## a claim in tables of 0, 1 M and 10 M records; writes bench/size.json (a quarter of an hour, 10 GB of disk)
 	cd integration && go run ./bench -size -json bench/size.json $(ARGS)

@@ -26,7 +26,7 @@ func (g *Guard) begin(ctx context.Context, t *transaction, beginning *pgx.Batch,
 	limit := limitClaim(t.conn, g.claimTime())
 	claim, own := g.claims(m)
 	t.first.begin(beginning)
-	t.first.clear(g.sql.Clear, g.clearing(m, g.wait))
+	t.first.clear(g.statements(m).Clear, g.clearing(m, g.wait))
 	t.first.queue(claim.One, own, m.id, g.consumer, g.wait, g.idle)
 	claimed, err := t.open(ctx)
 	expired := limit.lift()

@@ -90,6 +90,9 @@ func (g *Guard) joinUnobserved(ctx context.Context, m *message, o *options, quer
 	if !guarded {
 		return Unguarded, nil
 	}
+	if err := g.detectFormer(ctx, query); err != nil {
+		return 0, err
+	}
 	for {
 		outcome, err := g.claimOnce(ctx, m, query)
 		if outcome == Duplicate {
@@ -128,7 +131,7 @@ func (g *Guard) claimBy(ctx context.Context, m *message, query queryRow) (bool, 
 	claim, own := g.claims(m)
 	var err error
 	if clearing := g.clearing(m, g.wait); clearing != nil {
-		err = query(bounded, g.sql.Clear, clearing, scan)
+		err = query(bounded, g.statements(m).Clear, clearing, scan)
 	}
 	if err == nil {
 		err = query(bounded, claim.Joined, append([]any{m.id, g.consumer, g.wait}, own...), scan)
@@ -160,6 +163,9 @@ func (g *Guard) glance(ctx context.Context, m *message, s session) (record, erro
 	bounded, cancel := context.WithTimeout(ctx, g.claimTime())
 	defer cancel()
 	found, err := g.lookBy(bounded, m, s.query)
+	for err == nil && g.needsHorizon(found, m) {
+		found, err = g.lookBy(bounded, m, s.query)
+	}
 	if err != nil && bounded.Err() != nil && ctx.Err() == nil {
 		err = g.inFlight(m.id, "no answer to the look at its record: the table is locked, or the server is away")
 	}

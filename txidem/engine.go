@@ -155,7 +155,7 @@ func (g *Guard) acquire(ctx context.Context) (*pgxpool.Conn, error) {
 	if err != nil {
 		return nil, g.whileHeld(ctx, withContext(ctx, "take a connection from the pool", err))
 	}
-	return conn, nil
+	return g.withFormer(ctx, conn)
 }
 
 // notOpened judges a failure before the handler ran.

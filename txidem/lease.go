@@ -111,7 +111,7 @@ func (g *Guard) lease(
 // leasable says why there can be no lease of that length.
 func (g *Guard) leasable(d time.Duration) error {
 	if d < MinLease || d > MaxLease {
-		return handlertx.Misuse(fmt.Sprintf("txidem: a lease of %s: it must be from %s to %s, and can be extended",
+		return handlertx.Setup(fmt.Sprintf("txidem: a lease of %s: it must be from %s to %s, and can be extended",
 			d, MinLease, MaxLease))
 	}
 	return g.extended("leases")
@@ -131,7 +131,7 @@ func (l *Lease) ID() string {
 // Token returns the fencing token, which is never 0 for a granted lease. A resource that rejects a token lower than the last
 // one it saw for the message also rejects an owner whose lease has expired.
 //
-// The token is the server's clock in microseconds, or one more than the token of the lease it takes over if that is greater.
+// The token is the server's clock in microseconds, raised if necessary above the token of the lease it takes over.
 // It therefore keeps growing through failovers, restores and upgrades. It can be lower than an earlier one only if that
 // record was removed, by Release or Forget for example, and the clock was then set back to before the earlier grant.
 func (l *Lease) Token() uint64 {

@@ -3,6 +3,7 @@ package txidem
 import (
 	"context"
 	"errors"
+	"math/rand/v2"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -50,7 +51,9 @@ func (l *Lease) grant(ctx context.Context, query queryRow, d time.Duration) (Out
 	return Claimed, err
 }
 
-// previousToken returns the token of the expired record that the next claim will clear, or 0.
+// previousToken returns the token to exceed: that of the expired record which the next claim will clear, or 0. It adds a
+// random step. Otherwise, with the clock behind, a grant that was rolled back unnoticed and another worker's grant would get
+// the same token, and both workers would own the lease.
 func (l *Lease) previousToken(ctx context.Context, query queryRow) (token int64, err error) {
 	if l.m.stale.IsZero() {
 		return 0, nil
@@ -58,7 +61,7 @@ func (l *Lease) previousToken(ctx context.Context, query queryRow) (token int64,
 	if err := query(ctx, l.g.leases.Token, l.g.key(&l.m), func(row scanner) error { return row.Scan(&token) }); err != nil {
 		return 0, l.g.explain(ctx, "read the previous token", err)
 	}
-	return token, nil
+	return token + rand.N(MinLease.Microseconds()), nil //nolint:gosec // not a secret
 }
 
 // leaseTerm is the result of granting or extending a lease.

@@ -19,7 +19,8 @@ import (
 // with ErrLeaseLost as its cause. If h succeeds anyway, the message is confirmed unless another delivery has taken it over.
 //
 // A message without an id runs with a nil *Lease. WrapLease panics when g, id or h is nil, d is out of bounds, an option
-// does not fit, or the Guard has [LayoutBabelQueue] or [Config.Former]. The result is safe for concurrent use if h is.
+// does not fit, or the Guard has [LayoutBabelQueue], [Config.Former], or partitions and no source of message times.
+// The result is safe for concurrent use if h is.
 func WrapLease[M any](
 	g *Guard, d time.Duration, id func(M) string, h func(context.Context, *Lease, M) error, opts ...Option,
 ) func(context.Context, M) error {
@@ -29,7 +30,9 @@ func WrapLease[M any](
 	if err := g.leasable(d); err != nil {
 		panic(err.Error())
 	}
-	facts := factsFor[M]("WrapLease", collect(nil, opts))
+	o := collect(nil, opts)
+	g.mustSupport("WrapLease", o)
+	facts := factsFor[M]("WrapLease", o)
 	return func(ctx context.Context, msg M) error {
 		run := func(ctx context.Context, l *Lease) error { return h(ctx, l, msg) }
 		return g.underLease(ctx, id(msg), d, run, collect(g.cfg.Observer, facts.of(msg, opts)))

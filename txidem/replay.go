@@ -29,7 +29,7 @@ import (
 //	}
 func (g *Guard) Replay(ctx context.Context, id string, fn Handler, opts ...Option) (Outcome, error) {
 	if fn == nil {
-		return 0, handlertx.Misuse("txidem: Replay needs a handler, got nil")
+		return 0, handlertx.Setup("txidem: Replay needs a handler, got nil")
 	}
 	p := &replay{single{g: g, message: message{id: id, replayed: true}, fn: fn}}
 	r := run{mode: p}
@@ -65,7 +65,7 @@ func (p *replay) find(ctx context.Context, t *transaction) error {
 	ctx, cancel := context.WithTimeout(ctx, p.g.claimTime())
 	defer cancel()
 	var processed int64
-	err := pgxRow(t.conn)(ctx, p.g.sql.Processed, p.g.key(&p.message), func(row scanner) error { return row.Scan(&processed) })
+	err := pgxRow(t.conn)(ctx, p.g.statements(&p.message).Processed, p.g.key(&p.message), into(&processed))
 	if errors.Is(err, pgx.ErrNoRows) {
 		return nil
 	}

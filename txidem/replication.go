@@ -72,7 +72,7 @@ func (s *single) awaitReplication(ctx context.Context) error {
 func (s *single) locate(ctx context.Context, on session) error {
 	var processed int64
 	var server serverID
-	err := on.query(ctx, sqlgen.WithServer(s.g.sql.Processed), s.g.key(&s.message), func(row scanner) error {
+	err := on.query(ctx, sqlgen.WithServer(s.g.statements(&s.message).Processed), s.g.key(&s.message), func(row scanner) error {
 		return row.Scan(&processed, server.dest())
 	})
 	switch {

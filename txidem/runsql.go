@@ -35,11 +35,11 @@ func RunSQL(
 ) (Outcome, error) {
 	switch {
 	case db == nil:
-		return 0, handlertx.Misuse("txidem: RunSQL needs a *sql.DB, got nil")
+		return 0, handlertx.Setup("txidem: RunSQL needs a *sql.DB, got nil")
 	case fn == nil:
-		return 0, handlertx.Misuse("txidem: RunSQL needs a handler, got nil")
+		return 0, handlertx.Setup("txidem: RunSQL needs a handler, got nil")
 	case opts != nil && opts.ReadOnly:
-		return 0, handlertx.Misuse("txidem: RunSQL: the transaction is to be read only, and the claim is a write")
+		return 0, handlertx.Setup("txidem: RunSQL: the transaction is to be read only, and the claim is a write")
 	}
 	s := &overSQL{single: single{g: g, message: message{id: id}, db: db}, opts: opts, fn: fn}
 	r := run{mode: s}
@@ -138,8 +138,11 @@ func (s *overSQL) claim(ctx context.Context, tx *sql.Tx, before history) (opened
 		err := query(bounded, s.g.sql.Mark, []any{s.g.idle}, scan)
 		return err == nil, 0, err
 	}
+	if err := s.g.detectFormer(ctx, query); err != nil {
+		return false, 0, err
+	}
 	if clearing := s.g.clearing(&s.message, s.g.wait); clearing != nil {
-		err = query(bounded, s.g.sql.Clear, clearing, func(row scanner) error {
+		err = query(bounded, s.g.statements(&s.message).Clear, clearing, func(row scanner) error {
 			return row.Scan(new(int64), new(string), new(int64))
 		})
 	}

@@ -136,7 +136,7 @@ func (g *Guard) forgetPgx(ctx context.Context, conn *pgxpool.Conn, m *message) (
 // a processed message when there was one, which it reports. lock_timeout bounds the wait for the row.
 func (g *Guard) forget(ctx context.Context, m *message, claimed bool, query queryRow) (removed bool, err error) {
 	remove := func() error {
-		return query(ctx, g.sql.Delete, g.key(m), func(row scanner) error {
+		return query(ctx, g.statements(m).Delete, g.key(m), func(row scanner) error {
 			err := row.Scan(new(int))
 			if errors.Is(err, pgx.ErrNoRows) {
 				return nil
@@ -178,7 +178,7 @@ const rememberLimit = 5 * time.Second
 // even when ctx ended while h was running. A message without an id runs. When h panics nothing is remembered.
 //
 // WrapSeen panics when s, id or h is nil, or an option is about the time of messages: a Guard has that from
-// [Config.MessageTime]. The observer of a Guard is used when s is one.
+// [Config.MessageTime], and a partitioned one must set it. The observer of a Guard is used when s is one.
 func WrapSeen[M any](
 	s Store, id func(M) string, h func(context.Context, M) error, opts ...Option,
 ) func(context.Context, M) error {
@@ -207,6 +207,7 @@ func seenSetOf(s Store, opts []Option) seenSet {
 		panic("txidem: a Store knows neither times nor fingerprints: use Config.MessageTime")
 	}
 	if g, ok := s.(*Guard); ok {
+		g.mustSupport("WrapSeen", set.opts)
 		set.consumer = g.cfg.Consumer
 		set.tracer = g.cfg.Tracer
 		set.requireID = g.cfg.RequireID

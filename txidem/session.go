@@ -78,7 +78,7 @@ func (g *Guard) retrying(ctx context.Context, lend lender, fn func(s session) er
 // withSession is the lender of the Guard's pool.
 func (g *Guard) withSession(ctx context.Context, fn func(s session) error) (closed bool, err error) {
 	if g.sqlDB != nil {
-		return lendSQL(g.sqlDB)(ctx, fn)
+		return lendSQL(g.sqlDB)(ctx, g.afterDetection(ctx, fn))
 	}
 	conn, err := g.acquire(ctx)
 	if err != nil {
