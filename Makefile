@@ -102,6 +102,8 @@ test/faults: ## break deliveries at every point of the wire, kill servers and wo
 
 test/versions: ## the suite on PostgreSQL 14 to 18, from conda-forge or the official images (VERSIONS='14 18' ARGS=-short)
 	.ci/versions "$(VERSIONS)" $(GOTEST) $(ARGS) $(filter-out %/docs/ %/txidemtest/,$(SUITE))
+	.ci/versions '15 18' true
+	$(GOTEST) -run TestRecordsSurviveUpgrade ./integration/retention
 	.ci/versions 12 $(GOTEST) -run TestDoctorOfAnOldServer ./integration/contrib/cli
 
 soak: ## 100 000 messages, 30 % duplicates, faults all along

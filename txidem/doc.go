@@ -22,7 +22,8 @@
 // In these words and no stronger ones: an effect made through the transaction happens exactly once per (consumer, message
 // id); everything else that a handler does is at-least-once, and should carry the message id as its own idempotency key.
 // Delivery itself stays at-least-once. It needs a server that keeps what it acknowledges: fsync on, synchronous_commit not
-// off, a logged table; [Guard.Check] looks.
+// off, a logged table; [Guard.Check] looks. Under synchronous replication, nothing is reported as processed before the
+// standby has it; see [ErrNotReplicated].
 //
 // # Which way in
 //

@@ -169,11 +169,11 @@ func outageInsideCommit(t *testing.T, o *outage, id string) (calls int, outcome 
 	return outageDuringCommit(t, o, id, side, `wait_event = 'PgSleep'`)
 }
 
-// COMMIT is stored and waits for a standby that does not exist when the server dies.
+// COMMIT is stored and waits for a standby that does not exist when the server dies. It restarts without one;
+// TestNoAckBeforeReplication covers a restart that still requires it.
 func outageAfterCommit(t *testing.T, o *outage, id string) (calls int, outcome txidem.Outcome, err error) {
 	side := connect(t, o.server.DSN())
 	alterSystem(t, side, `SET synchronous_standby_names = 'nobody'`)
-	defer o.restore(`ALTER SYSTEM RESET synchronous_standby_names`, `SELECT pg_reload_conf()`)
 	return outageDuringCommit(t, o, id, side, `wait_event = 'SyncRep'`)
 }
 
@@ -191,6 +191,8 @@ func outageDuringCommit(
 		})
 	}()
 	waitFor(t, side, `SELECT count(*) = 1 FROM pg_stat_activity WHERE `+waits)
+	_, failed := side.Exec(t.Context(), `ALTER SYSTEM RESET synchronous_standby_names`) // takes effect at the restart
+	require.NoError(t, failed)
 	o.begin()
 	<-done
 	return calls, outcome, err
