@@ -44,9 +44,9 @@ func sweepOne(t *testing.T, pool *pgxpool.Pool) {
 	require.Equal(t, txidem.SweepResult{Deleted: 1}, result)
 }
 
-func requireDelivery(t *testing.T, want txidem.Outcome, g *txidem.Guard, id string, opts ...txidem.Option) {
+func requireDelivery(t *testing.T, want txidem.Outcome, g *txidem.Guard, id string) {
 	t.Helper()
-	got, err := g.Process(t.Context(), id, fixture.InsertRow, opts...)
+	got, err := g.Process(t.Context(), id, fixture.InsertRow)
 	require.NoError(t, err, id)
 	require.Equal(t, want.String(), got.String(), id)
 }

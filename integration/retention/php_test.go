@@ -90,7 +90,7 @@ func TestPHPTableImport(t *testing.T) {
 	cfg.Former = `it's {table}\`
 
 	db := stdlib.OpenDBFromPool(w.Pool)
-	defer db.Close()
+	defer func() { require.NoError(t, db.Close()) }()
 	overSQL, err := txidem.NewSQL(db, &cfg)
 	require.NoError(t, err)
 	seen, err := overSQL.Seen(t.Context(), "active")

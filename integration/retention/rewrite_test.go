@@ -116,6 +116,7 @@ func TestMoveCountsRecordsThatKeepArriving(t *testing.T) {
 	t.Parallel()
 	w := fixture.New(t)
 	cfg := newTable(w)
+	processedDaysAgo(w)
 	result, err := fixture.NewGuard(t, w.Pool, &cfg).Move(t.Context(), txidem.MoveOptions{
 		Pause: 1, Progress: func(txidem.MoveResult, int64) { w.RequireOutcome(txidem.Processed, idAged(0), w.OK) },
 	})

@@ -426,7 +426,8 @@ func TestApplySkipsOptionalStep(t *testing.T) {
 	fixture.RequireState(t, "42501", report.Skipped)
 	require.Contains(t, report.String(), "0004_horizon")
 
-	downTo(w, 2, nil)
+	_, err = migrations.Down(t.Context(), w.Pool, nil)
+	require.NoError(t, err)
 	_, err = migrations.Apply(t.Context(), service, nil)
 	fixture.RequireState(t, "42501", err)
 }
