@@ -51,9 +51,9 @@ func (l *Lease) grant(ctx context.Context, query queryRow, d time.Duration) (Out
 	return Claimed, err
 }
 
-// previousToken returns the token to exceed: that of the expired record which the next claim will clear, or 0. It adds a
-// random step. Otherwise, with the clock behind, a grant that was rolled back unnoticed and another worker's grant would get
-// the same token, and both workers would own the lease.
+// previousToken returns the token to exceed, in case the expired record that the next claim will clear is ahead of the clock.
+// It adds a random step. Otherwise a grant that was rolled back unnoticed and another worker's grant would get the same token,
+// and both workers would own the lease.
 func (l *Lease) previousToken(ctx context.Context, query queryRow) (token int64, err error) {
 	if l.m.stale.IsZero() {
 		return 0, nil

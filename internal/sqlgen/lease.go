@@ -5,7 +5,7 @@ import "strings"
 // Leases are the statements about a lease that somebody has: a record without a processed_at, made by a claim of a Table
 // that is Held. Parameters of each: message id, consumer, and the token of the lease.
 type Leases struct {
-	// Token returns the token of the message's record, or 0. It has no token parameter.
+	// Token returns the token of the message's record if it is ahead of the clock, or 0. It has no token parameter.
 	Token string
 
 	// Grant gives the claimed record its token and its end, in the transaction of the claim. The token parameter is the one
@@ -37,7 +37,7 @@ func NewLeases(t Table) Leases {
 		return t.render(strings.ReplaceAll(text, "{clock}", micros("{now}")), 3, false)
 	}
 	return Leases{
-		Token:    render(`SELECT coalesce(max(lease_token), 0) FROM {table}` + ofMessage),
+		Token:    render(`SELECT coalesce(max(lease_token), 0) FROM {table}` + ofMessage + " AND lease_token >= {clock}"),
 		Grant:    render(grant + returningTerm),
 		Extend:   render(extend + " AND " + unexpired + returningTerm),
 		Revive:   render(extend + returningTerm),
