@@ -115,7 +115,7 @@ func TestDoctorOfAServer(t *testing.T) {
 func TestDoctorOfStandbys(t *testing.T) {
 	t.Parallel()
 	p := newPatient(t, nil)
-	alter(t, p.pool, `CREATE ROLE app LOGIN`, `GRANT ALL ON txidem_messages TO app`)
+	alter(t, p.pool, `CREATE ROLE app LOGIN`, `GRANT ALL ON txidem_messages, txidem_messages_horizon TO app`)
 	standby, err := p.Standby(t.Context(), pgserver.Options{})
 	if errors.Is(err, fs.ErrNotExist) {
 		t.Skipf("needs pg_basebackup beside the server's binaries: %v", err)

@@ -87,13 +87,9 @@ func TestDoctorOfMigrations(t *testing.T) {
 	c := on(db)
 	for _, args := range [][]string{{}, {"--schema", "My Shop", "--table", "own"}} {
 		c.ok(t, append([]string{"migrate", "up"}, args...)...)
-		c.ok(t, append([]string{"migrate", "down"}, args...)...) // to 2
-		c.ok(t, append([]string{"migrate", "down"}, args...)...)
-		found := c.requireFindings(t, []string{"advice migrations"}, args...)
-		_, command, _ := strings.Cut(found[0].Text, "Apply the missing steps by txidem ")
-		command, _, _ = strings.Cut(command, ", or ")
-		require.Equal(t, strings.Join(append([]string{"migrate", "up"}, args...), " "), strings.ReplaceAll(command, `"`, ""))
-		c.ok(t, append([]string{"migrate", "up"}, args...)...)
+		c.downTo(t, 1, args...)
+		c.requireFindings(t, []string{"advice migrations"}, args...)
+		c.paste(t, args...)
 		c.requireSilence(t, args...)
 	}
 	alter(t, pool, `DROP TABLE txidem_messages_migrations`)
@@ -121,6 +117,7 @@ func TestDoctorOfASchema(t *testing.T) {
 		require.Contains(t, found[0].Text, `the role lacks USAGE on its schema, SELECT, INSERT: `)
 		require.Contains(t, found[0].Statements[0], `GRANT USAGE ON SCHEMA "My Shop" TO `)
 	}
+	alter(t, pool, `GRANT ALL ON "My Shop".plain_horizon TO `+app.role)
 	app.env = append(app.env, "TXIDEM_SCHEMA=My Shop", "TXIDEM_TABLE=plain")
 	app.cure(t, pool, "broken privileges", "advice further_privileges")
 }
@@ -183,7 +180,7 @@ func TestDoctorOfRights(t *testing.T) {
 	app := newRole(t, db, pool)
 	quoted := app.role
 
-	app.cure(t, pool, "broken privileges", "advice further_privileges")
+	app.cure(t, pool, "broken privileges", "advice further_privileges", "advice horizon_privileges")
 	alter(t, pool, `REVOKE DELETE ON txidem_messages FROM `+quoted)
 	found := app.requireFindings(t, []string{"broken privileges", "advice further_privileges"}, "--retention", "ledger=30d")
 	require.Contains(t, found[0].Statements[1], `GRANT SELECT, INSERT, DELETE ON "public"."txidem_messages" TO `)

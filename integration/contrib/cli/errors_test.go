@@ -54,15 +54,16 @@ func TestNoConnection(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
+			cli, _ := decoy(t)
 			for _, args := range calls {
-				for _, given := range []call{{env: []string{"TXIDEM_DSN=" + test.dsn}}, {env: []string{"DATABASE_URL=" + test.dsn}}} {
-					r := given.run(t, args...)
+				for _, variable := range []string{"TXIDEM_DSN=", "DATABASE_URL="} {
+					r := call{env: append([]string{variable + test.dsn}, cli.env...)}.run(t, args...)
 					assert.Equal(t, test.code, r.code, "%v: %s", args, r.errOut)
 					assert.Empty(t, r.out, "%v", args)
 					assert.Equal(t, 1, strings.Count(r.errOut, "\n"), "%v: %s", args, r.errOut)
 					assert.NotContains(t, r.errOut, "s3cr", "%v", args)
 				}
-				r := call{}.run(t, append([]string{"--dsn", test.dsn}, args...)...)
+				r := cli.run(t, append([]string{"--dsn", test.dsn}, args...)...)
 				assert.Equal(t, test.code, r.code, "%v: %s", args, r.errOut)
 				assert.NotContains(t, r.out+r.errOut, "s3cr", "%v", args)
 			}
@@ -85,6 +86,7 @@ func TestRefusedPassword(t *testing.T) {
 // TestMisplacedPassword has connection strings where none belongs.
 func TestMisplacedPassword(t *testing.T) {
 	t.Parallel()
+	cli, _ := decoy(t)
 	const dsn = "postgres://nobody:s3cret@127.0.0.1:1/shop"
 	for _, args := range [][]string{
 		{dsn},
@@ -96,7 +98,7 @@ func TestMisplacedPassword(t *testing.T) {
 		{"migrate", "host=127.0.0.1 password=s3cret"},
 		{"doctor", "--watch", "1h", "--dsn", "postgres://nobody:s3cret x@127.0.0.1:1/shop"},
 	} {
-		r := call{}.run(t, args...)
+		r := cli.run(t, args...)
 		assert.Equal(t, 2, r.code, "%v: %s", args, r.errOut)
 		assert.NotContains(t, r.out+r.errOut, "s3cret", "%v", args)
 		t.Log(r.errOut)

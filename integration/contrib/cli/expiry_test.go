@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"regexp"
 	"testing"
 	"time"
 
@@ -28,10 +29,14 @@ func TestPlainYear(t *testing.T) {
 	l.processed(t, 366*day, "a", "b")
 	l.processed(t, 364*day, "c")
 
-	assert.JSONEq(t, `{"dry_run": true, "consumers": [{"consumer": "email", "removed": 0, "busy": false},
-		{"consumer": "ledger", "removed": 2, "busy": false}]}`, cli.ok(t, "sweep", "--dry-run", "--json"))
+	times := regexp.MustCompile(`\d{4}-\S+Z`)
+	assert.JSONEq(t, `{"dry_run": true, "consumers": [
+		{"consumer": "email", "removed": 0, "busy": false, "cutoff": "TIME", "no_records": true},
+		{"consumer": "ledger", "removed": 2, "busy": false, "cutoff": "TIME"}]}`,
+		times.ReplaceAllString(cli.ok(t, "sweep", "--dry-run", "--json"), "TIME"))
 	assert.Equal(t, []string{"a", "b", "c"}, l.records(t))
-	assert.Equal(t, "email: 0 records removed\nledger: 2 records removed\n", cli.ok(t, "sweep"))
+	assert.Equal(t, "email: 0 records removed\n  cutoff: TIME\n  the table has no record of \"email\": is the name right?\n"+
+		"ledger: 2 records removed\n  cutoff: TIME\n", times.ReplaceAllString(cli.ok(t, "sweep"), "TIME"))
 	assert.Equal(t, []string{"c"}, l.records(t))
 }
 

@@ -64,3 +64,24 @@ func TestImportIntoPartitions(t *testing.T) {
 	require.NoError(t, err)
 	assert.True(t, seen)
 }
+
+func TestImportOfThePHPTable(t *testing.T) {
+	t.Parallel()
+	l := newLedger(t)
+	alter(t, l.pool, `CREATE TABLE bq_idempotency (message_id varchar(255) PRIMARY KEY, state varchar(16) NOT NULL, expires_at bigint)`,
+		`INSERT INTO bq_idempotency VALUES ('a', 'seen', NULL), ('b', 'seen', NULL), ('c', 'seen', NULL),
+			('held', 'claimed', extract(epoch FROM now()) + 3600)`)
+	cli := l.reading("")
+	args := []string{"import", "--former", "bq_idempotency", "--retention", "ledger=30d"}
+	assert.Equal(t, "3 live records in the former table\n", cli.ok(t, append(args, "--dry-run")...))
+	for _, mode := range []string{"--dry-run", "--dry-run=false"} {
+		answer := cli.object(t, 6, "forget", mode, "--former", "bq_idempotency", "c", "held", "unknown")
+		assert.Equal(t, []any{"c"}, answer["forgotten"])
+		assert.Equal(t, []any{"held"}, answer["in_flight"])
+	}
+	assert.Equal(t, result{code: 1, out: "2 records copied, 1 left\n"}, cli.run(t, args...))
+	assert.False(t, l.process(t, "a"))
+	for _, command := range []string{"doctor", "stats", "sweep"} {
+		cli.fails(t, 5, []string{command, "--table", "bq_idempotency"}, "PHP store", "txidem import")
+	}
+}

@@ -15,8 +15,7 @@ import (
 func TestTwoTakeBackAStep(t *testing.T) {
 	t.Parallel()
 	db, pool := migrated(t, nil)
-	_, err := migrations.Down(t.Context(), pool, nil)
-	require.NoError(t, err)
+	on(db).downTo(t, 2)
 	handler, err := pool.Begin(t.Context())
 	require.NoError(t, err)
 	defer handler.Rollback(t.Context()) //nolint:errcheck // it only has to end
@@ -38,4 +37,14 @@ func TestTwoTakeBackAStep(t *testing.T) {
 	state, err := migrations.Status(t.Context(), pool, nil)
 	require.NoError(t, err)
 	assert.Equal(t, 1, state.Current)
+}
+
+// A deployment that runs migrate up as an unprivileged role still starts when an optional step is new.
+func TestMigrateUpWarnsOfASkippedStep(t *testing.T) {
+	t.Parallel()
+	db, pool := migrated(t, nil)
+	on(db).downTo(t, 3)
+	app := newRole(t, db, pool)
+	alter(t, pool, `REVOKE CREATE ON SCHEMA public FROM PUBLIC`, `GRANT SELECT ON txidem_messages_migrations TO `+app.role)
+	app.fails(t, 0, []string{"migrate", "up"}, "warning", "42501")
 }

@@ -41,7 +41,7 @@ func (l *ledger) everything(t *testing.T, cli call) {
 	assert.Equal(t, "duplicate", cli.object(t, 1, "replay-check", "id")["verdict"])
 	assert.Equal(t, "ledger: 2 records would be removed\n", cli.ok(t,
 		"forget", "--dry-run", "--processed-from", "2020-01-31T12:00:00Z", "--processed-to", "2120-01-31T12:00:00Z"))
-	assert.Equal(t, "ledger: 1 record removed\n", cli.ok(t, "sweep"))
+	assert.Regexp(t, `^ledger: 1 record removed\n  cutoff: \S+Z\n$`, cli.ok(t, "sweep"))
 	assert.Equal(t, "id: forgotten\n", cli.ok(t, "forget", "id"))
 	cli.ok(t, "migrate", "status")
 }

@@ -42,7 +42,7 @@ type tool struct {
 var tools = []tool{
 	{format: "sql", up: psqlUp, back: psqlDown},
 	{format: "goose", up: gooseUp, back: gooseDown},
-	{format: "tern", up: ternTo(3), back: ternTo(0)},
+	{format: "tern", up: ternTo(4), back: ternTo(0)},
 	{format: "golang-migrate", up: migrateUp, back: migrateDown},
 	{format: "atlas", up: atlasUp},
 }
@@ -90,7 +90,7 @@ func TestToolsMakeTheSameSchema(t *testing.T) {
 					return
 				}
 				require.NoError(t, tool.back(t, j))
-				for range 3 {
+				for range 4 {
 					_, err := migrations.Down(t.Context(), ours.Pool(t), &layout.config)
 					require.NoError(t, err)
 				}
@@ -123,6 +123,10 @@ func TestToolsGiveWay(t *testing.T) {
 			defer func() { _ = handler.Rollback(context.Background()) }()
 			_, err = handler.Exec(t.Context(), `SELECT FROM txidem_messages`)
 			require.NoError(t, err)
+			if tool.back != nil { // a claim also reads the horizon, which the first step back drops
+				_, err = handler.Exec(t.Context(), `SELECT FROM txidem_messages_horizon`)
+				require.NoError(t, err)
+			}
 
 			err = step(t, j)
 			require.ErrorContains(t, err, "lock timeout")

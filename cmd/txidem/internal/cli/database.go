@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"time"
 
@@ -13,6 +12,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/spf13/pflag"
 
+	"github.com/txidem/txidem-go/cmd/txidem/internal/parse"
 	"github.com/txidem/txidem-go/txidem"
 )
 
@@ -24,6 +24,7 @@ type database struct {
 	dsn        string
 	schemaName string
 	table      string
+	isFormer   bool // the table is that of --former
 }
 
 func (d *database) addFlags(flags *pflag.FlagSet) {
@@ -60,9 +61,9 @@ func (d *database) open(ctx context.Context) (*pgxpool.Pool, error) {
 // asServices returns how a service connects that is given the same connection string.
 func (d *database) asServices() (*pgxpool.Config, error) {
 	dsn, name := d.source()
-	config, err := pgxpool.ParseConfig(dsn)
+	config, err := parse.DSN(dsn)
 	if err != nil {
-		return nil, usage("%s is not a connection string that PostgreSQL's clients read: %s", name, unreadable(err))
+		return nil, usage("%s is not a connection string that PostgreSQL's clients read: %w", name, err)
 	}
 	params := config.ConnConfig.RuntimeParams
 	params["application_name"] = cmp.Or(params["application_name"], "txidem")
@@ -89,21 +90,14 @@ func (d *database) connect(ctx context.Context, config *pgxpool.Config) (*pgxpoo
 	return pool, nil
 }
 
-// unreadable says why a connection string was refused. What pgx says has parts of it in it, which can be the password.
-func unreadable(err error) string {
-	var path *fs.PathError
-	if errors.As(err, &path) {
-		return path.Error()
-	}
-	return "check its settings, and write the special characters of a password as %XX in a URL, or quote it"
-}
+var errPHPTable = errors.New("belongs to BabelQueue's PHP store, which txidem can only import: see txidem import --help")
 
 // config returns what a Guard on the table needs, but for the Consumer: its names and its layout, as the server says.
 func (d *database) config(ctx context.Context, pool *pgxpool.Pool) (*txidem.Config, error) {
 	c := &txidem.Config{Schema: d.schemaName, Table: d.table}
-	var partitioned, babelQueue, records, distributed bool
+	var partitioned, babelQueue, records, php, distributed bool
 	err := reading(ctx, pool, func(tx pgx.Tx) error {
-		err := tx.QueryRow(ctx, layoutQuery, d.schemaName, d.table).Scan(&partitioned, &babelQueue, &records)
+		err := tx.QueryRow(ctx, layoutQuery, d.schemaName, d.table).Scan(&partitioned, &babelQueue, &records, &php)
 		if err != nil {
 			return err
 		}
@@ -112,14 +106,14 @@ func (d *database) config(ctx context.Context, pool *pgxpool.Pool) (*txidem.Conf
 	})
 	switch {
 	case errors.Is(err, pgx.ErrNoRows):
-		to := pool.Config().ConnConfig
-		return nil, fail(Unknown, "there is no table %q in schema %q of database %q: make it with txidem migrate up, or correct "+
-			"--schema, --table or the database", d.table, d.schemaName, cmp.Or(to.Database, to.User))
+		return nil, d.noTable(pool)
 	case err != nil:
 		return nil, fmt.Errorf("looking for the table: %w", err)
 	case !records:
 		return nil, fail(Unknown, "table %q in schema %q is not one of txidem's records: correct --schema or --table",
 			d.table, d.schemaName)
+	case php:
+		return nil, fail(Unknown, "table %q in schema %q %w", d.table, d.schemaName, errPHPTable)
 	case partitioned:
 		c.Layout = txidem.LayoutPartitioned
 	case babelQueue:
@@ -128,6 +122,16 @@ func (d *database) config(ctx context.Context, pool *pgxpool.Pool) (*txidem.Conf
 		c.Layout = txidem.LayoutDistributed
 	}
 	return c, nil
+}
+
+func (d *database) noTable(pool *pgxpool.Pool) error {
+	to := pool.Config().ConnConfig
+	missing := fmt.Sprintf("there is no table %q in schema %q of database %q", d.table, d.schemaName, cmp.Or(to.Database, to.User))
+	if d.isFormer {
+		return fail(Unknown, "%s: correct --former", missing)
+	}
+	return fail(Unknown, "%s: correct --schema, --table or the database, or create it%s: %s", missing, d.passwordNote(),
+		d.suggest(os.Getenv(variableFor("partition-by")), "migrate", "up"))
 }
 
 // distributed reports whether Citus has spread the table over its workers.

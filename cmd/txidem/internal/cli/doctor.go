@@ -3,9 +3,9 @@ package cli
 import (
 	"cmp"
 	"context"
-	"fmt"
+	"maps"
+	"os"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -17,7 +17,7 @@ const aboutDoctor = `doctor looks for all that breaks txidem's promise on this s
 
 Give it the connection string of the services, since it looks with the eyes of that role: its rights and its settings.
 It prints nothing when all is well. Otherwise it says of each finding what is wrong, what that means for messages, and what
-to do, with the statements to type in psql, after one of the words
+to do, with the statements for psql or the txidem command to run, after one of the words
 
   broken   messages can be lost, run twice, or fail for good
   advice   the promise holds as things are
@@ -27,14 +27,15 @@ to do, with the statements to type in psql, after one of the words
 
 It ends with 1 when something is broken, and with 0 otherwise; the other codes are those of txidem --help.
 
-The names of the findings stay the same, for alerts and the like:
+--accept omits findings that are safe on your platform, unless a finding keeps doctor from finishing. The names are stable:
 
   the server   server_version, fsync, full_page_writes, synchronous_commit, autovacuum, clock, standby, standby_async,
                standby_missing, standby_hidden
   the table    table, locked, unlogged, key, index, column, collation, collation_version, trigger, rule, partitions,
-               distribution, migrations, retention, bloat
+               distribution, migrations, retention, bloat, exposed, horizon
   the role     privileges, further_privileges, row_security, client_encoding, default_transaction_read_only,
-               default_transaction_deferrable, statement_timeout, transaction_timeout, idle_in_transaction_session_timeout
+               default_transaction_deferrable, statement_timeout, transaction_timeout, idle_in_transaction_session_timeout,
+               horizon_privileges
   the pooler   pool_mode, exec_mode, pgbouncer_query_timeout, pgbouncer_transaction_timeout,
                pgbouncer_idle_transaction_timeout
 
@@ -59,6 +60,7 @@ func newDoctor(a *app) *cobra.Command {
 	}
 	flags := c.Flags()
 	e.retention.addFlag(flags)
+	flags.StringSliceVar(&e.Accept, "accept", nil, "omit the findings with these `names`, such as full_page_writes (repeatable)")
 	flags.Func("redelivery", "the `time`, such as 14d, for which the broker may deliver a message again: with --outage the "+
 		"least that a retention has to be", into(&e.Floor.Redelivery))
 	flags.Func("outage", "the longest `time` for which the consumers may be down", into(&e.Floor.LongestOutage))
@@ -69,12 +71,7 @@ func newDoctor(a *app) *cobra.Command {
 }
 
 // into reads a time, such as 14d, into d.
-func into(d *time.Duration) func(string) error {
-	return func(text string) (err error) {
-		*d, err = parseDuration(text)
-		return err
-	}
-}
+func into(d *time.Duration) func(string) error { return (*durationFlag)(d).Set }
 
 func (e *examination) run(c *cobra.Command, _ []string) error {
 	if e.watch > 0 {
@@ -100,15 +97,33 @@ func (e *examination) look(ctx context.Context) ([]doctor.Finding, error) {
 	}
 	pool.Close() // a pooler may have no other connection for the doctor
 	o := e.Options
-	o.Table, o.Retention = e.config, e.retention
+	o.Table, o.Retention = e.config, e.retention.lengths()
+	o.Commands = e.commands()
 	return doctor.Examine(ctx, config, o)
+}
+
+func (e *examination) commands() doctor.Commands {
+	keepAll := retentions{}
+	maps.Copy(keepAll, e.retention)
+	keepAll["keep-all"] = period{text: "0"}
+	return doctor.Commands{
+		Line: e.suggest, Note: e.passwordNote(), PartitionBy: os.Getenv(variableFor("partition-by")), KeepAll: keepAll.String(),
+	}
 }
 
 // findings is what doctor prints.
 type findings []doctor.Finding
 
-func (f findings) text(b *strings.Builder) {
+func (f findings) text(w *printer) {
 	for _, one := range f {
-		fmt.Fprintln(b, one)
+		printFinding(w, "", one)
+	}
+}
+
+// printFinding prints a finding, with each statement and command on a line of its own.
+func printFinding(w *printer, prefix string, f doctor.Finding) {
+	w.linef("%s%s %s: %s", prefix, f.Severity, f.Name, f.Text)
+	for _, line := range slices.Concat(f.Statements, f.Commands) {
+		w.linef("    %s", line)
 	}
 }

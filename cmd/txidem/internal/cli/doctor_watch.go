@@ -2,14 +2,13 @@ package cli
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/txidem/txidem-go/cmd/txidem/internal/doctor"
+	"github.com/txidem/txidem-go/cmd/txidem/internal/parse"
 )
 
 // change is a finding that was not there at the look before, or is not there any more.
@@ -19,12 +18,12 @@ type change struct {
 	doctor.Finding
 }
 
-func (c change) text(b *strings.Builder) {
+func (c change) text(w *printer) {
 	if c.Change == "went" {
-		fmt.Fprintf(b, "%s went: %s\n", c.Time.Format(time.DateTime), c.Name)
+		w.linef("%s went: %s", c.Time.Format(time.DateTime), c.Name)
 		return
 	}
-	fmt.Fprintf(b, "%s came: %s\n", c.Time.Format(time.DateTime), c.Finding)
+	printFinding(w, c.Time.Format(time.DateTime)+" came: ", c.Finding)
 }
 
 // errWatched ends a watch, which nothing but a signal does: there is nothing to say about that.
@@ -46,7 +45,7 @@ func (e *examination) repeat(c *cobra.Command) error {
 			return err
 		}
 		if err != nil {
-			failed := doctor.Finding{Severity: doctor.Broken, Name: lookFailed, Text: inOneLine(err)}
+			failed := doctor.Finding{Severity: doctor.Broken, Name: lookFailed, Text: parse.Redact(inOneLine(err))}
 			found = append(unlooked(before, found), failed)
 		}
 		if err := e.printChanges(c, before, found); err != nil {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"regexp"
 	"strings"
 
 	"github.com/jackc/pgx/v5/pgconn"
@@ -82,6 +83,8 @@ func lost(err error) bool {
 		errors.As(err, &ended) && strings.HasPrefix(ended.Code, "57P")
 }
 
+var lineBreak = regexp.MustCompile(`\s*\n\s*`)
+
 // inOneLine returns the text of err, in the words of the command line.
 func inOneLine(err error) string {
 	var layout *migrations.LayoutError
@@ -89,7 +92,7 @@ func inOneLine(err error) string {
 		return fmt.Sprintf("table %q of schema %q has %s: --partition-by has to agree, or name another --table",
 			layout.Table, layout.Schema, layout.Found)
 	}
-	text := strings.Join(strings.Fields(err.Error()), " ")
+	text := lineBreak.ReplaceAllString(err.Error(), " ")
 	const next = "connect to the primary"
 	if onStandby(err) && !strings.Contains(text, next) {
 		text += ": the server is a standby: " + next

@@ -1,12 +1,12 @@
 package cli
 
 import (
-	"bufio"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
-	"strings"
+	"runtime/debug"
+	"slices"
 
 	"github.com/dustin/go-humanize/english"
 	"github.com/jackc/pgx/v5/pgxpool"
@@ -29,9 +29,9 @@ A copy that is being processed at this moment is waited for, for --wait at most.
 removed too, and the next delivery repeats its effect. When it does not, nothing is removed, the copy goes on undisturbed,
 and the command ends with 6: try again when it is done.
 
-The id "-" stands for those on the standard input, one a line. A message without a record is no error. After an hour in which
-a handler did the wrong thing, --processed-from and --processed-to forget all that it has processed; messages in flight are
-left alone then.`
+A message without a record is no error. A list has at most 5,000,000 ids and is removed in batches, with a progress bar on a
+terminal. --processed-from and --processed-to forget everything that was processed in a span of time instead, and leave
+messages in flight alone.` + aboutIDs
 
 func newForget(a *app) *cobra.Command {
 	var r role
@@ -54,14 +54,7 @@ func newForget(a *app) *cobra.Command {
 			if between.given() {
 				return a.forgetBetween(c, &r, &between, dryRun)
 			}
-			ids, err := allIDs(c.Context(), args, c.InOrStdin())
-			if err != nil {
-				return err
-			}
-			if r.made != "" && len(ids) > 1 {
-				return usage("--made is for one message, and there are %d", len(ids))
-			}
-			return a.forget(c, &r, ids, dryRun)
+			return a.forget(c, &r, args, dryRun)
 		},
 	}
 	r.addMessageFlags(c)
@@ -70,148 +63,58 @@ func newForget(a *app) *cobra.Command {
 	return c
 }
 
-// allIDs reads those from r where an argument is "-". It refuses what no message can have as its id, so that the call is
-// wrong before anything was changed.
-func allIDs(ctx context.Context, args []string, r io.Reader) (ids []string, err error) {
-	for _, arg := range args {
-		given := []string{arg}
-		if arg == "-" {
-			if given, err = readIDs(ctx, r); err != nil {
-				return nil, err
-			}
-		}
-		ids = append(ids, given...)
-	}
-	return ids, checkIDs(ctx, ids)
-}
+// listGCPercent keeps the heap close to the size of the id list. Go's default lets it grow to twice that.
+const listGCPercent = 50
 
-func checkIDs(ctx context.Context, ids []string) error {
-	store, err := txidem.NewMemoryStore(nil) // which takes the same ids, and an empty one
+func (a *app) forget(c *cobra.Command, r *role, args []string, dryRun bool) error {
+	ctx := c.Context()
+	debug.SetGCPercent(listGCPercent)
+	ids, err := r.ids(c, args, maxForgetIDs)
 	if err != nil {
 		return err
 	}
-	for _, id := range ids {
-		if id == "" {
-			return usage("an id is empty")
-		}
-		if _, err := store.Seen(ctx, id); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// readIDs reads one from each line. A signal ends it: nobody may have anything to type.
-func readIDs(ctx context.Context, r io.Reader) ([]string, error) {
-	var ids []string // the reader's until it has ended
-	end := make(chan error, 1)
-	go func() {
-		lines := bufio.NewScanner(r)
-		for lines.Scan() {
-			if lines.Text() != "" {
-				ids = append(ids, lines.Text())
-			}
-		}
-		end <- lines.Err()
-	}()
-	select {
-	case <-ctx.Done():
-		return nil, ctx.Err()
-	case err := <-end:
-		if err != nil {
-			return nil, fail(Failed, "reading the ids: %w", err)
-		}
-		return ids, nil
-	}
-}
-
-// forgetAnswer has the ids by what became of them.
-type forgetAnswer struct {
-	DryRun    bool     `json:"dry_run"`
-	Forgotten []string `json:"forgotten"` // with --dry-run: would be
-	NoRecord  []string `json:"no_record"`
-	InFlight  []string `json:"in_flight"`
-}
-
-func (f *forgetAnswer) text(w *strings.Builder) {
-	forgotten := "forgotten"
-	if f.DryRun {
-		forgotten = "has a record"
-	}
-	for _, group := range []struct {
-		what string
-		ids  []string
-	}{{forgotten, f.Forgotten}, {"no record", f.NoRecord}, {"in flight, nothing removed", f.InFlight}} {
-		for _, id := range group.ids {
-			fmt.Fprintf(w, "%s: %s\n", id, group.what)
-		}
-	}
-}
-
-func (a *app) forget(c *cobra.Command, r *role, ids []string, dryRun bool) error {
-	ctx := c.Context()
 	return r.withGuard(ctx, a, ids, func(pool *pgxpool.Pool, config *txidem.Config, guard *txidem.Guard) error {
-		f := &forgetAnswer{DryRun: dryRun, Forgotten: []string{}, NoRecord: []string{}, InFlight: []string{}}
-		err := f.all(ctx, guard, ids, a.progress("forgetting"))
-		if err == nil && len(f.NoRecord) == len(ids) {
+		f := &forgetAnswer{dryRun: dryRun, ids: ids, outcomes: make([]forgetOutcome, len(ids))}
+		err := f.run(ctx, guard, a.progress("forgetting"))
+		if err == nil && f.counts[noRecord] == len(ids) {
 			err = known(ctx, pool, config)
 		}
 		if err == nil && config.Layout == txidem.LayoutPartitioned {
 			err = f.mistimed(ctx, pool, config)
 		}
-		if err == nil && len(f.InFlight) > 0 {
-			are := english.Plural(len(f.InFlight), "message is", "messages are")
-			err = fail(Busy, "%s in flight: try again later", are)
+		if n := f.counts[skipped]; err == nil && n > 0 {
+			err = fail(Busy, "%s in flight: try again later", english.Plural(n, "message is", "messages are"))
+		}
+		if slices.Contains(args, fromStdin) {
+			defer a.summarize(c, len(ids), f.summary())
 		}
 		return errors.Join(a.print(c, f), err)
 	})
 }
 
+func (f *forgetAnswer) run(ctx context.Context, guard *txidem.Guard, bar *progress) error {
+	defer bar.end()
+	var done int64
+	return guard.ForgetEach(ctx, f.ids, txidem.ForgetOptions{DryRun: f.dryRun}, func(r txidem.ForgetResult) {
+		f.add(r)
+		if done++; done%100 == 0 { // updating the bar costs more than removing a record
+			bar.set(done, int64(len(f.ids)))
+		}
+	})
+}
+
 // mistimed returns an error when a message was not found because its record has another time.
 func (f *forgetAnswer) mistimed(ctx context.Context, pool *pgxpool.Pool, config *txidem.Config) error {
-	for _, id := range f.NoRecord {
-		record, err := recordOf(ctx, pool, config, id)
+	for batch := range slices.Chunk(slices.Collect(f.with(noRecord)), lookupBatch) {
+		records, err := readValue[map[string]json.RawMessage](ctx, pool, render(timesQuery, config), batch, config.Consumer)
 		if err != nil {
-			return err
+			return fmt.Errorf("looking for records with another time: %w", err)
 		}
-		if other := otherTime(config, id, record); other != "" {
-			return fail(Unknown, "the record of %q has the time %s and stays: --made has to say that time", id, other)
+		for _, id := range batch {
+			if other := otherTime(config, id, records[id]); other != "" {
+				return fail(Unknown, "the record of %q has the time %s and stays: --made has to say that time", id, other)
+			}
 		}
-	}
-	return nil
-}
-
-func (f *forgetAnswer) all(ctx context.Context, guard *txidem.Guard, ids []string, bar *progress) error {
-	defer bar.end()
-	for i, id := range ids {
-		if err := f.one(ctx, guard, id); err != nil {
-			return err
-		}
-		bar.set(int64(i+1), int64(len(ids)))
-	}
-	return nil
-}
-
-// one forgets a message, or looks whether it could.
-func (f *forgetAnswer) one(ctx context.Context, guard *txidem.Guard, id string) error {
-	var there bool
-	var err error
-	if f.DryRun {
-		there, err = guard.Seen(ctx, id)
-	} else {
-		var removed int64
-		removed, err = guard.ForgetMany(ctx, []string{id})
-		there = removed > 0
-	}
-	switch {
-	case errors.Is(err, txidem.ErrInFlight):
-		f.InFlight = append(f.InFlight, id)
-	case err != nil && !errors.Is(err, txidem.ErrTooOld):
-		return err
-	case there:
-		f.Forgotten = append(f.Forgotten, id)
-	default:
-		f.NoRecord = append(f.NoRecord, id)
 	}
 	return nil
 }

@@ -17,15 +17,15 @@ import (
 type span struct{ from, to string }
 
 func (s *span) addFlags(c *cobra.Command) {
-	c.Flags().StringVar(&s.from, "processed-from", "", "instead of ids: all that were processed from this time on")
-	c.Flags().StringVar(&s.to, "processed-to", "", "and before this one, like 2026-01-31T12:00:00Z")
+	c.Flags().Var((*singleFlag)(&s.from), "processed-from", "instead of ids: all that were processed from this time on")
+	c.Flags().Var((*singleFlag)(&s.to), "processed-to", "and before this one, like 2026-01-31T12:00:00Z")
 }
 
 func (s *span) given() bool { return s.from != "" || s.to != "" }
 
 func (s *span) parse() (from, to time.Time, err error) {
-	from, fromErr := parseTime("processed-from", s.from)
-	to, toErr := parseTime("processed-to", s.to)
+	from, fromErr := timeFlag("processed-from", s.from)
+	to, toErr := timeFlag("processed-to", s.to)
 	if err = errors.Join(fromErr, toErr); err == nil && !from.Before(to) {
 		err = usage("--processed-from is not before --processed-to")
 	}
@@ -37,6 +37,9 @@ func (a *app) forgetBetween(c *cobra.Command, r *role, s *span, dryRun bool) err
 	from, to, err := s.parse()
 	if err != nil {
 		return err
+	}
+	if r.former != "" {
+		return fail(Failed, "a span of time cannot be forgotten with --former: give the ids instead")
 	}
 	ctx := c.Context()
 	return r.withGuard(ctx, a, nil, func(pool *pgxpool.Pool, config *txidem.Config, guard *txidem.Guard) error {

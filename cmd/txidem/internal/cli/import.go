@@ -3,8 +3,6 @@ package cli
 import (
 	"context"
 	"errors"
-	"fmt"
-	"strings"
 
 	"github.com/dustin/go-humanize/english"
 	"github.com/jackc/pgx/v5/pgxpool"
@@ -23,11 +21,15 @@ consumer, while messages are delivered. Both are in the schema that --schema nam
   4. When nothing is left: roll out the Config without Former, and drop the former table when the last instance with it
      has ended.
 
+The table of BabelQueue's PHP store (bq_idempotency) is recognized too. Its completed messages are copied, and those that a
+PHP worker still holds are counted as left.
+
 A plain table of txidem is copied into one in partitions in the same way, after txidem maintain; that needs --id-time.
 Records that could not be copied are counted as left: keep Former until the retention has passed. It goes by small steps
 beside deliveries, and can be interrupted and repeated.
 
-Ends with 1 when records were left.`
+Ends with 1 when records were left, with 5 when the former table only has records of other consumers, and with 2 when a
+retention such as 12m (minutes) would skip records that are more than a day old: write 12mo or 12min.`
 
 func newImport(a *app) *cobra.Command {
 	var r role
@@ -51,12 +53,12 @@ type importAnswer struct {
 	Left   int64 `json:"left"`
 }
 
-func (i *importAnswer) text(w *strings.Builder) {
+func (i *importAnswer) text(w *printer) {
 	if i.DryRun {
-		fmt.Fprintf(w, "%s in the former table\n", english.Plural(int(i.Copied), "live record", ""))
+		w.linef("%s in the former table", english.Plural(int(i.Copied), "live record", ""))
 		return
 	}
-	fmt.Fprintf(w, "%s copied, %d left\n", english.Plural(int(i.Copied), "record", ""), i.Left)
+	w.linef("%s copied, %d left", english.Plural(int(i.Copied), "record", ""), i.Left)
 }
 
 func (a *app) importRecords(c *cobra.Command, r *role, dryRun bool) error {
@@ -72,14 +74,12 @@ func (a *app) importRecords(c *cobra.Command, r *role, dryRun bool) error {
 		if into.Layout == txidem.LayoutPartitioned && r.idTime == "" {
 			return usage("%s is in partitions by the time of the messages: --id-time has to say it", qualified(into))
 		}
-		former := a.database
-		former.table = r.former
-		config, err := former.config(ctx, pool)
+		countLive, err := a.checkFormer(c, pool, r)
 		if err != nil {
 			return err
 		}
 		if dryRun {
-			live, err := liveOf(ctx, pool, config, r)
+			live, err := countLive()
 			return errors.Join(err, a.print(c, &importAnswer{DryRun: true, Copied: live}))
 		}
 		i, err := move(ctx, guard, a.progress("copying"))
@@ -88,6 +88,34 @@ func (a *app) importRecords(c *cobra.Command, r *role, dryRun bool) error {
 		}
 		return a.answer(c, i, i.Left == 0)
 	})
+}
+
+// checkFormer validates the import from the former table, and returns a function that counts its live records.
+func (a *app) checkFormer(c *cobra.Command, pool *pgxpool.Pool, r *role) (countLive func() (int64, error), err error) {
+	ctx, former := c.Context(), a.database
+	former.table, former.isFormer = r.former, true
+	config, err := former.config(ctx, pool)
+	switch {
+	case errors.Is(err, errPHPTable):
+		query := render(phpLiveQuery, &txidem.Config{Schema: a.schemaName, Table: r.former})
+		return func() (int64, error) { return readValue[int64](ctx, pool, query) }, nil
+	case err != nil:
+		return nil, err
+	default:
+		return func() (int64, error) { return liveOf(ctx, pool, config, r) }, checkImport(c, pool, config, r)
+	}
+}
+
+// checkImport rejects a consumer or retention that would leave live records behind unnoticed.
+func checkImport(c *cobra.Command, pool *pgxpool.Pool, former *txidem.Config, r *role) error {
+	if former.Layout == txidem.LayoutBabelQueue {
+		return nil // neither selects its records
+	}
+	own := retentions{r.consumer: r.retention[r.consumer]}
+	if _, err := own.checkConsumers(c, pool, former); err != nil {
+		return err
+	}
+	return own.checkExpiry(c.Context(), pool, former)
 }
 
 func move(ctx context.Context, guard *txidem.Guard, bar *progress) (*importAnswer, error) {

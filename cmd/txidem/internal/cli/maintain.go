@@ -1,13 +1,14 @@
 package cli
 
 import (
+	"context"
 	"errors"
-	"fmt"
-	"strings"
 
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/spf13/cobra"
 
+	"github.com/txidem/txidem-go/cmd/txidem/internal/parse"
+	"github.com/txidem/txidem-go/internal/sqlgen"
 	"github.com/txidem/txidem-go/migrations"
 	"github.com/txidem/txidem-go/txidem"
 )
@@ -17,7 +18,8 @@ without which no message can be processed, and drops those that are older than t
 
 Name every consumer of the table from the first run on. The first run also makes the partitions of the past, as far back as
 the longest retention, and no later one does. A partition that holds a record of another consumer is kept. With a consumer
-that keeps its records for ever, nothing is dropped.
+that keeps its records for ever, nothing is dropped. If a retention such as 12m (minutes) would drop records that are more
+than two days old, it exits with 2 and changes nothing: write 12mo or 12min.
 
 No delivery waits for it. Run it once after migrate up, before the first message, and then once an hour, as a cron job, where
 no service runs migrations.RunMaintainer. The role must own the table.`
@@ -34,11 +36,11 @@ func newMaintain(a *app) *cobra.Command {
 		Args:    exactly(0, "no argument"),
 		RunE: func(c *cobra.Command, _ []string) error {
 			var err error
-			if o.Ahead, err = parseDuration(ahead); err != nil {
+			if o.Ahead, err = parse.Duration(ahead); err != nil {
 				return usage("--ahead: %w", err)
 			}
-			o.Retention = retention
-			return a.maintain(c, o)
+			o.Retention = retention.lengths()
+			return a.maintain(c, o, retention)
 		},
 	}
 	retention.addFlag(c.Flags())
@@ -61,26 +63,26 @@ type keptPartition struct {
 	Reason string `json:"reason"`
 }
 
-func (m *maintainAnswer) text(w *strings.Builder) {
+func (m *maintainAnswer) text(w *printer) {
 	would := ""
 	if m.DryRun {
 		would = "would be "
 	}
 	for _, name := range m.Created {
-		fmt.Fprintf(w, "%s: %smade\n", name, would)
+		w.linef("%s: %smade", name, would)
 	}
 	for _, name := range m.Dropped {
-		fmt.Fprintf(w, "%s: %sdropped\n", name, would)
+		w.linef("%s: %sdropped", name, would)
 	}
 	for _, kept := range m.Kept {
-		fmt.Fprintf(w, "%s: kept: %s\n", kept.Name, kept.Reason)
+		w.linef("%s: kept: %s", kept.Name, kept.Reason)
 	}
 	if len(m.Created)+len(m.Dropped)+len(m.Kept) == 0 {
-		fmt.Fprintln(w, "nothing to do")
+		w.linef("nothing to do")
 	}
 }
 
-func (a *app) maintain(c *cobra.Command, o migrations.MaintainOptions) error {
+func (a *app) maintain(c *cobra.Command, o migrations.MaintainOptions, retention retentions) error {
 	config, err := a.migrations()
 	if err != nil {
 		return err
@@ -91,7 +93,11 @@ func (a *app) maintain(c *cobra.Command, o migrations.MaintainOptions) error {
 	if len(o.Retention) == 0 {
 		return usage("--retention has to name every consumer of the table, like ledger=365d, or ledger=0 for ever")
 	}
-	return a.onTable(c.Context(), func(pool *pgxpool.Pool, _ *txidem.Config) error {
+	return a.onTable(c.Context(), func(pool *pgxpool.Pool, table *txidem.Config) error {
+		err := retention.checkUnits(func(consumer string) (bool, error) { return dropsOld(c.Context(), pool, table, config, o, consumer) })
+		if err != nil {
+			return err
+		}
 		report, err := migrations.Maintain(c.Context(), pool, config, o)
 		m := &maintainAnswer{
 			DryRun: o.DryRun, Created: orEmpty(report.Created), Dropped: orEmpty(report.Dropped), Kept: []keptPartition{},
@@ -104,6 +110,19 @@ func (a *app) maintain(c *cobra.Command, o migrations.MaintainOptions) error {
 		}
 		return errors.Join(a.print(c, m), err)
 	})
+}
+
+// dropsOld reports whether maintenance would drop records of the consumer that are more than two days old. A daily partition
+// holds records of more than one day's age even when it is dropped on time.
+func dropsOld(
+	ctx context.Context, pool *pgxpool.Pool, table *txidem.Config, config *migrations.Config, o migrations.MaintainOptions, consumer string,
+) (bool, error) {
+	o.DryRun = true
+	report, err := migrations.Maintain(ctx, pool, config, o)
+	if err != nil || len(report.Dropped) == 0 {
+		return false, err
+	}
+	return readValue[bool](ctx, pool, render(olderInPartitionsQuery, table), consumer, sqlgen.Seconds(2*day), report.Dropped)
 }
 
 // orEmpty makes an empty list in JSON of none.

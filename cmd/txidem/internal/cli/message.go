@@ -22,29 +22,31 @@ type role struct {
 	made      string
 	former    string
 	wait      time.Duration
+	verbatim  bool
 }
 
 func (r *role) addFlags(c *cobra.Command) {
 	r.wait = txidem.DefaultInFlightWait
 	flags := c.Flags()
-	flags.StringVar(&r.consumer, "consumer", "", "whose messages: the Consumer in the Config of the service (required)")
+	flags.Var((*singleFlag)(&r.consumer), "consumer", "whose messages: the Consumer in the Config of the service (required)")
 	r.retention.addFlag(flags)
 	flags.StringVar(&r.idTime, "id-time", "", "the ids have their time in them, as `kind` uuidv7 or ulid")
-	flags.StringVar(&r.former, "former", "", "the `table` that this one takes over from, as in the Config")
+	flags.Var((*singleFlag)(&r.former), "former", "the `table` that this one takes over from, as in the Config")
 	complete(c, "id-time", "uuidv7", "ulid")
 }
 
 // addMessageFlags adds those for a command about single messages.
 func (r *role) addMessageFlags(c *cobra.Command) {
 	r.addFlags(c)
-	c.Flags().StringVar(&r.made, "made", "", "the `time` of the message, like 2026-01-31T12:00:00Z, if its id has none")
-	c.Flags().DurationVar(&r.wait, "wait", txidem.DefaultInFlightWait, "how long to wait for a copy in flight")
+	c.Flags().Var((*singleFlag)(&r.made), "made", "the `time` of the message, like 2026-01-31T12:00:00Z, if its id has none")
+	c.Flags().BoolVar(&r.verbatim, "verbatim", false, "accept ids that look padded or quoted")
+	addDuration(c.Flags(), &r.wait, "wait", txidem.DefaultInFlightWait, "how long to wait for a copy in flight")
 }
 
 // messageTime returns what Config.MessageTime is to be.
 func (r *role) messageTime() (func(id string) (time.Time, bool), error) {
 	if r.made != "" {
-		made, err := parseTime("made", r.made)
+		made, err := timeFlag("made", r.made)
 		return func(string) (time.Time, bool) { return made, true }, err
 	}
 	switch r.idTime {
@@ -74,31 +76,45 @@ func (r *role) withGuard(
 		return err
 	}
 	return a.onTable(ctx, func(pool *pgxpool.Pool, config *txidem.Config) error {
-		if config.Layout == txidem.LayoutPartitioned {
-			if err := timed(ids, messageTime); err != nil {
-				return err
-			}
-		}
 		config.Consumer, config.Former, config.InFlightWait = r.consumer, r.former, r.wait
-		config.Retention, config.MessageTime, config.RequireID = r.retention[r.consumer], messageTime, true
+		config.Retention, config.MessageTime, config.RequireID = r.retention[r.consumer].length, messageTime, true
 		guard, err := txidem.New(pool, config)
 		if err != nil {
+			return err
+		}
+		if err := r.checkIDs(ctx, guard, config, ids); err != nil {
 			return err
 		}
 		return fn(pool, config, guard)
 	})
 }
 
-// timed returns an error unless the time of each message is known, which is in the key of a table in partitions.
-func timed(ids []string, messageTime func(id string) (time.Time, bool)) error {
+// checkIDs rejects ids that were copied with padding or quotes, or that lack a time which the table needs.
+func (r *role) checkIDs(ctx context.Context, guard *txidem.Guard, config *txidem.Config, ids []string) error {
+	if !r.verbatim {
+		if err := checkSpelling(ctx, guard, config, ids); err != nil {
+			return err
+		}
+	}
 	for _, id := range ids {
-		if messageTime == nil {
-			return usage("the table is in partitions by the time of the messages: --id-time or --made has to say it")
+		if err := timed(config, id); err != nil {
+			return err
 		}
-		if _, known := messageTime(id); !known {
-			return usage("the table is in partitions by the time of the messages, and the id %q has none in it: --made has to "+
-				"say it", id)
-		}
+	}
+	return nil
+}
+
+// timed returns an error if the table is partitioned and the message's time, which is part of the key, is not known.
+func timed(c *txidem.Config, id string) error {
+	if c.Layout != txidem.LayoutPartitioned {
+		return nil
+	}
+	if c.MessageTime == nil {
+		return usage("the table is in partitions by the time of the messages: --id-time or --made has to say it")
+	}
+	if _, known := c.MessageTime(id); !known {
+		return usage("the table is in partitions by the time of the messages, and the id %q has none in it: --made has to "+
+			"say it", id)
 	}
 	return nil
 }
@@ -108,10 +124,7 @@ func known(ctx context.Context, pool *pgxpool.Pool, c *txidem.Config) error {
 	if c.Layout == txidem.LayoutBabelQueue || c.Former != "" {
 		return nil
 	}
-	var there bool
-	err := reading(ctx, pool, func(tx pgx.Tx) error {
-		return tx.QueryRow(ctx, render(consumerQuery, c), c.Consumer).Scan(&there)
-	})
+	there, err := readValue[bool](ctx, pool, render(consumerQuery, c), c.Consumer)
 	if err != nil {
 		return fmt.Errorf("looking for the consumer: %w", err)
 	}
@@ -124,10 +137,7 @@ func known(ctx context.Context, pool *pgxpool.Pool, c *txidem.Config) error {
 
 // recordOf returns the columns of the record of a message, or nil.
 func recordOf(ctx context.Context, pool *pgxpool.Pool, c *txidem.Config, id string) (json.RawMessage, error) {
-	var record json.RawMessage
-	err := reading(ctx, pool, func(tx pgx.Tx) error {
-		return tx.QueryRow(ctx, render(recordQuery, c), id, c.Consumer).Scan(&record)
-	})
+	record, err := readValue[json.RawMessage](ctx, pool, render(recordQuery, c), id, c.Consumer)
 	if errors.Is(err, pgx.ErrNoRows) {
 		return nil, nil
 	}
@@ -150,13 +160,4 @@ func otherTime(c *txidem.Config, id string, record json.RawMessage) string {
 		return ""
 	}
 	return has.Time.UTC().Format(time.RFC3339Nano)
-}
-
-// parseTime reads the value of a flag.
-func parseTime(flag, text string) (time.Time, error) {
-	t, err := time.Parse(time.RFC3339, text)
-	if err != nil {
-		return t, usage("--%s is %q: it must be like 2026-01-31T12:00:00Z", flag, text)
-	}
-	return t, nil
 }

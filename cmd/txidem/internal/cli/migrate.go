@@ -3,7 +3,6 @@ package cli
 import (
 	"context"
 	"fmt"
-	"strings"
 
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/spf13/cobra"
@@ -26,13 +25,14 @@ func newMigrate(a *app) *cobra.Command {
 	group(c)
 	a.addPartitionBy(c, c.PersistentFlags())
 	c.PersistentFlags().BoolVar(&a.babelQueue, "babelqueue", false, "the table is that of BabelQueue; name it by --table")
-	c.PersistentFlags().DurationVar(&a.lockTimeout, "lock-timeout", migrations.DefaultLockTimeout, "how long to wait for locks")
+	addDuration(c.PersistentFlags(), &a.lockTimeout, "lock-timeout", migrations.DefaultLockTimeout, "how long to wait for locks")
 	c.AddCommand(newMigrateUp(a), newMigrateDown(a), newMigrateStatus(a), newMigratePrint(a))
 	return c
 }
 
 const aboutMigrateUp = `Applies all steps that are missing, in one transaction: all of them or none. Any number of
-deployments may do so at once. The schema has to exist, and the role needs CREATE on it.`
+deployments may do so at once. The schema has to exist, and the role needs CREATE on it. If only an optional step is
+missing and the role may not apply it, the command warns and exits with 0.`
 
 func newMigrateUp(a *app) *cobra.Command {
 	var dryRun bool
@@ -70,13 +70,16 @@ func (a *app) migrate(
 	if err != nil {
 		return err
 	}
+	if steps.skipped != nil {
+		notef(c, "warning: optional steps were not applied: %s", inOneLine(steps.skipped))
+	}
 	return a.print(c, steps)
 }
 
 func up(ctx context.Context, pool *pgxpool.Pool, config *migrations.Config, dryRun bool) (*stepsAnswer, error) {
 	if !dryRun {
 		report, err := migrations.Apply(ctx, pool, config)
-		return &stepsAnswer{From: report.From, To: report.To, Steps: names(report.Applied)}, err
+		return &stepsAnswer{From: report.From, To: report.To, Steps: names(report.Applied), skipped: report.Skipped}, err
 	}
 	state, err := migrations.Status(ctx, pool, config)
 	to := max(state.Current, state.Newest)
@@ -89,16 +92,20 @@ type stepsAnswer struct {
 	From   int      `json:"from"` // version of the schema before
 	To     int      `json:"to"`   // and after
 	Steps  []string `json:"steps"`
+
+	skipped error // why optional steps were left out
 }
 
-func (s *stepsAnswer) text(w *strings.Builder) {
+func (s *stepsAnswer) text(w *printer) {
 	switch {
+	case s.skipped != nil:
+		w.linef("the schema stays at version %d", s.From)
 	case len(s.Steps) == 0:
-		fmt.Fprintf(w, "the schema is at version %d: nothing to do\n", s.From)
+		w.linef("the schema is at version %d: nothing to do", s.From)
 	case s.DryRun:
-		fmt.Fprintf(w, "the schema is at version %d and would go to %d: %v\n", s.From, s.To, s.Steps)
+		w.linef("the schema is at version %d and would go to %d: %v", s.From, s.To, s.Steps)
 	default:
-		fmt.Fprintf(w, "the schema went from version %d to %d: %v\n", s.From, s.To, s.Steps)
+		w.linef("the schema went from version %d to %d: %v", s.From, s.To, s.Steps)
 	}
 }
 

@@ -38,16 +38,16 @@ func down(
 	if err != nil {
 		return nil, err
 	}
+	if state.Current == 1 && !dropRecords {
+		return nil, usage("the first step is the table itself: --drop-records takes it back, with the record of every processed " +
+			"message")
+	}
 	if dryRun {
 		would := &stepsAnswer{DryRun: true, From: state.Current, To: max(0, state.Current-1), Steps: []string{}}
 		if steps, err := migrations.SQL(config); err == nil && state.Current > 0 && state.Current <= len(steps) {
 			would.Steps = names(steps[state.Current-1 : state.Current])
 		}
 		return would, nil
-	}
-	if state.Current == 1 && !dropRecords {
-		return nil, usage("the first step is the table itself: --drop-records takes it back, with the record of every processed " +
-			"message")
 	}
 	report, err := migrations.DownFrom(ctx, pool, config, state.Current)
 	if err != nil {

@@ -2,11 +2,9 @@ package cli
 
 import (
 	"errors"
-	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
-	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -113,13 +111,13 @@ type files struct {
 	Files   []file `json:"files"`
 }
 
-func (f *files) text(w *strings.Builder) {
+func (f *files) text(w *printer) {
 	for _, one := range f.Files {
 		switch {
 		case f.DirName != "":
-			fmt.Fprintln(w, filepath.Join(f.DirName, one.Name))
+			w.linef("%s", filepath.Join(f.DirName, one.Name))
 		default:
-			fmt.Fprintf(w, "-- %s\n%s\n", one.Name, one.Text)
+			w.verbatim("-- ", one.Name, "\n", one.Text, "\n") // package migrations rejects names with control characters
 		}
 	}
 }

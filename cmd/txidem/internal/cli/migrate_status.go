@@ -1,9 +1,6 @@
 package cli
 
 import (
-	"fmt"
-	"strings"
-
 	"github.com/spf13/cobra"
 
 	"github.com/txidem/txidem-go/migrations"
@@ -46,4 +43,4 @@ type statusAnswer struct {
 	line    string
 }
 
-func (s *statusAnswer) text(w *strings.Builder) { fmt.Fprintln(w, s.line) }
+func (s *statusAnswer) text(w *printer) { w.linef("%s", s.line) }

@@ -2,10 +2,12 @@ package cli
 
 import (
 	"os"
+	"time"
 
 	"github.com/schollz/progressbar/v3"
 	"golang.org/x/term"
 
+	"github.com/txidem/txidem-go/cmd/txidem/internal/quote"
 	"github.com/txidem/txidem-go/txidem"
 )
 
@@ -18,8 +20,9 @@ func (a *app) progress(what string) *progress {
 	}
 	return &progress{bar: progressbar.NewOptions64(1,
 		progressbar.OptionSetWriter(os.Stderr),
-		progressbar.OptionSetDescription(what),
+		progressbar.OptionSetDescription(quote.Terminal(what)),
 		progressbar.OptionSetWidth(30),
+		progressbar.OptionThrottle(100*time.Millisecond),
 		progressbar.OptionClearOnFinish(),
 	)}
 }

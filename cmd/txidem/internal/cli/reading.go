@@ -35,5 +35,11 @@ func reading(ctx context.Context, pool *pgxpool.Pool, fn func(tx pgx.Tx) error) 
 	return err
 }
 
+// readValue runs a query that returns one value.
+func readValue[T any](ctx context.Context, pool *pgxpool.Pool, query string, args ...any) (value T, err error) {
+	err = reading(ctx, pool, func(tx pgx.Tx) error { return tx.QueryRow(ctx, query, args...).Scan(&value) })
+	return value, err
+}
+
 // lockNotAvailable is the SQLSTATE after a lock_timeout.
 const lockNotAvailable = "55P03"

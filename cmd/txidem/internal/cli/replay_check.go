@@ -26,7 +26,8 @@ moment and for a service whose Config has the same Consumer, Retention and Messa
 changed; a delivery of the same message in that moment waits for it, some milliseconds. The role needs the rights of a
 service.
 
-Ends with 0 for "would run" and with 1 for any other answer. To have a duplicate run once more see txidem forget --help.`
+Ends with 0 for "would run" and with 1 for any other answer. To have a duplicate run once more see txidem forget --help.
+A list has at most 100,000 ids, and exits with 0 if all would run.` + aboutIDs
 
 func newReplayCheck(a *app) *cobra.Command {
 	var r role
@@ -35,27 +36,23 @@ func newReplayCheck(a *app) *cobra.Command {
 		Short:   "What would become of this message if it were delivered now?",
 		Long:    aboutReplayCheck,
 		Example: "  txidem replay-check --consumer ledger --retention ledger=30d 0193b0a2-7e1c-7cc3-98c4-dc0c0c07398f",
-		Args:    exactly(1, "the id of the message"),
+		Args:    exactly(1, "the id of the message, or - for a list"),
 		RunE: func(c *cobra.Command, args []string) error {
-			return a.replayCheck(c, &r, args[0])
+			return a.inspect(c, &r, args, question{ask: (*verdict).replayCheck, yes: wouldRun})
 		},
 	}
 	r.addMessageFlags(c)
 	return c
 }
 
-func (a *app) replayCheck(c *cobra.Command, r *role, id string) error {
-	ctx := c.Context()
-	return r.withGuard(ctx, a, []string{id}, func(pool *pgxpool.Pool, config *txidem.Config, guard *txidem.Guard) error {
-		v := &verdict{ID: id, Consumer: r.consumer}
-		if err := v.try(ctx, pool, guard, config); err != nil {
-			return err
-		}
-		if err := v.recorded(ctx, pool, config); err != nil && v.Verdict != inFlight { // which a locked table is
-			return err
-		}
-		return a.answer(c, v, v.Verdict == wouldRun)
-	})
+func (v *verdict) replayCheck(ctx context.Context, pool *pgxpool.Pool, guard *txidem.Guard, config *txidem.Config) error {
+	if err := v.try(ctx, pool, guard, config); err != nil {
+		return err
+	}
+	if err := v.recorded(ctx, pool, config); err != nil && v.Verdict != inFlight { // which a locked table is
+		return err
+	}
+	return nil
 }
 
 // try claims the message in a transaction that is rolled back, and finds out who is in the way.
@@ -93,12 +90,12 @@ func watch(ctx context.Context, pool *pgxpool.Pool, config *txidem.Config, pid u
 	go func() {
 		var last []work
 		for ctx.Err() == nil {
-			if now, err := blockers(ctx, pool, config, pid); err == nil && len(now) > 0 {
-				last = now
-			}
 			select {
 			case <-ctx.Done():
-			case <-time.After(50 * time.Millisecond):
+			case <-time.After(20 * time.Millisecond): // most claims end sooner, and canceling a query closes its connection
+				if now, err := blockers(ctx, pool, config, pid); err == nil && len(now) > 0 {
+					last = now
+				}
 			}
 		}
 		found <- last

@@ -9,62 +9,92 @@ import (
 	"time"
 
 	"github.com/spf13/pflag"
-	"github.com/xhit/go-str2duration/v2"
+
+	"github.com/txidem/txidem-go/cmd/txidem/internal/parse"
+	"github.com/txidem/txidem-go/txidem"
 )
 
-// retentions are how long each consumer's records are kept; 0 is for ever. It is the value of a flag that can be repeated.
-type retentions map[string]time.Duration
+// period is how long one consumer's records are kept; 0 is for ever.
+type period struct {
+	length time.Duration
+	text   string // as it was given
+}
+
+// retentions is the value of --retention, by consumer.
+type retentions map[string]period
 
 func (r *retentions) addFlag(flags *pflag.FlagSet) {
 	flags.Var(r, "retention", "how long the records of a consumer make duplicates, as in its Config: ledger=365d, or "+
 		"ledger=0 for ever (repeatable)")
 }
 
-// Set adds one consumer, or several with a comma between them, as in a line of CSV.
+// Set adds consumers that are separated by commas or line breaks, as in CSV.
 func (r *retentions) Set(text string) error {
 	if *r == nil {
 		*r = retentions{}
 	}
 	values := csv.NewReader(strings.NewReader(text))
-	values.TrimLeadingSpace = true
-	all, err := values.Read()
-	if err != nil {
+	values.TrimLeadingSpace, values.FieldsPerRecord = true, -1
+	lines, err := values.ReadAll()
+	if err != nil || len(lines) == 0 {
 		return fmt.Errorf("%q is not like ledger=365d,email=30d", text)
 	}
-	for _, one := range all {
-		i := strings.LastIndex(one, "=")
-		if i <= 0 {
-			return fmt.Errorf("%q is not like ledger=365d", one)
-		}
-		d, err := parseDuration(one[i+1:])
-		if err != nil {
+	for _, pair := range slices.Concat(lines...) {
+		if err := r.add(pair); err != nil {
 			return err
 		}
-		(*r)[one[:i]] = d
 	}
+	return nil
+}
+
+func (r *retentions) add(pair string) error {
+	i := strings.LastIndex(pair, "=")
+	if i <= 0 {
+		return fmt.Errorf("%q is not like ledger=365d", pair)
+	}
+	consumer, text := pair[:i], strings.TrimSpace(pair[i+1:])
+	length, err := parse.Duration(text)
+	if err != nil {
+		return err
+	}
+	if earlier, repeated := (*r)[consumer]; repeated && earlier.length != length {
+		return fmt.Errorf("consumer %q has two retentions, %s and %s: keep the one of its Config", consumer, earlier.text, text)
+	}
+	(*r)[consumer] = period{length: length, text: text}
 	return nil
 }
 
 // Type is what --help calls the value.
 func (r *retentions) Type() string { return "consumer=time" }
 
-// String is the value as it is given.
+// String returns the value in a form that Set reads.
 func (r *retentions) String() string {
-	var parts []string
+	var pairs []string
 	for _, consumer := range r.consumers() {
-		parts = append(parts, consumer+"="+str2duration.String((*r)[consumer]))
+		pairs = append(pairs, consumer+"="+(*r)[consumer].text)
 	}
-	return strings.Join(parts, ",")
+	var line strings.Builder
+	_ = csv.NewWriter(&line).WriteAll([][]string{pairs}) // a Builder does not fail
+	return strings.TrimSuffix(line.String(), "\n")
 }
 
 // consumers returns the names in their order.
 func (r *retentions) consumers() []string { return slices.Sorted(maps.Keys(*r)) }
 
-// parseDuration reads what time.ParseDuration does, and days (d) and weeks (w).
-func parseDuration(text string) (time.Duration, error) {
-	d, err := str2duration.ParseDuration(text)
-	if err != nil || d < 0 {
-		return 0, fmt.Errorf("%q is not a time like 365d or 12h", text)
+func (r *retentions) lengths() map[string]time.Duration {
+	lengths := make(map[string]time.Duration, len(*r))
+	for consumer, p := range *r {
+		lengths[consumer] = p.length
 	}
-	return d, nil
+	return lengths
+}
+
+// expiring returns the consumers whose records expire. BabelQueue's table has no consumers, and an expiry in each record.
+func (r *retentions) expiring(table *txidem.Config) retentions {
+	if table.Layout == txidem.LayoutBabelQueue {
+		return retentions{"": {}}
+	}
+	expiring := maps.Clone(*r)
+	maps.DeleteFunc(expiring, func(_ string, p period) bool { return p.length == 0 })
+	return expiring
 }

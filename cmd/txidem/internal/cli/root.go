@@ -4,7 +4,6 @@ package cli
 import (
 	"context"
 	"errors"
-	"fmt"
 	"os"
 	"runtime/debug"
 	"strings"
@@ -32,7 +31,7 @@ func Run(ctx context.Context, args []string) int {
 	root.SetArgs(args)
 	err := root.ExecuteContext(ctx)
 	if err != nil && !errors.Is(err, errNo) {
-		fmt.Fprintln(os.Stderr, "txidem:", inOneLine(err))
+		notef(root, "%s", inOneLine(err))
 	}
 	return int(codeOf(err))
 }
@@ -57,6 +56,9 @@ The database is that of --dsn, or else of TXIDEM_DSN, DATABASE_URL, or PGHOST, P
 A password is better in the environment than in --dsn, which others on the machine can read; it is never printed. These flags
 can be set in the environment too: TXIDEM_SCHEMA, TXIDEM_TABLE, TXIDEM_PARTITION_BY, TXIDEM_RETENTION, TXIDEM_CONSUMER.
 
+Durations take the units ms, s, min, h, d, w, mo (31 days) and y (365 days), as in 90d or 1y6mo; m means minutes. Times are
+in RFC 3339 or as psql prints them, with a time zone: 2026-01-31T12:00:00Z, "2026-01-31 12:00:00.123+01".
+
 It ends with
   0    done, or the answer is yes
   1    the answer is no
@@ -67,7 +69,7 @@ It ends with
   6    somebody is at work on the same: try again
   130  interrupted; what was done by then is done
 
-Answers are on the standard output, errors in one line on the standard error.`
+Answers are on the standard output, errors, warnings and summaries on the standard error, one line each.`
 
 func newRoot() *cobra.Command {
 	a := &app{}
@@ -112,7 +114,7 @@ func wrongFlag(c *cobra.Command, err error) error {
 // fromEnvironment sets the flags that were not given and that say what is so for every call.
 func fromEnvironment(flags *pflag.FlagSet) error {
 	for _, name := range []string{"schema", "table", "partition-by", "retention", "consumer"} {
-		variable := "TXIDEM_" + strings.ToUpper(strings.ReplaceAll(name, "-", "_"))
+		variable := variableFor(name)
 		value := os.Getenv(variable)
 		flag := flags.Lookup(name)
 		if value == "" || flag == nil || flag.Changed {
@@ -123,4 +125,9 @@ func fromEnvironment(flags *pflag.FlagSet) error {
 		}
 	}
 	return nil
+}
+
+// variableFor returns the name of the environment variable that sets a flag.
+func variableFor(flag string) string {
+	return "TXIDEM_" + strings.ToUpper(strings.ReplaceAll(flag, "-", "_"))
 }

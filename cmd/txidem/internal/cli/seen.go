@@ -15,7 +15,7 @@ A copy that is being processed at this moment is invisible here, since its trans
 finds that out too.
 
 Ends with 0 when the message was processed and with 1 when it was not. Without --retention records are taken to be kept for
-ever, as by a Config without Retention.`
+ever, as by a Config without Retention. A list has at most 100,000 ids, and exits with 0 if all were processed.` + aboutIDs
 
 func newSeen(a *app) *cobra.Command {
 	var r role
@@ -24,28 +24,13 @@ func newSeen(a *app) *cobra.Command {
 		Short:   "Was this message processed?",
 		Long:    aboutSeen,
 		Example: "  txidem seen --consumer ledger --retention ledger=365d 0193b0a2-7e1c-7cc3-98c4-dc0c0c07398f",
-		Args:    exactly(1, "the id of the message"),
+		Args:    exactly(1, "the id of the message, or - for a list"),
 		RunE: func(c *cobra.Command, args []string) error {
-			return a.seen(c, &r, args[0])
+			return a.inspect(c, &r, args, question{ask: (*verdict).look, yes: seen})
 		},
 	}
 	r.addMessageFlags(c)
 	return c
-}
-
-func (a *app) seen(c *cobra.Command, r *role, id string) error {
-	ctx := c.Context()
-	return r.withGuard(ctx, a, []string{id}, func(pool *pgxpool.Pool, config *txidem.Config, guard *txidem.Guard) error {
-		v := &verdict{ID: id, Consumer: r.consumer}
-		var err error
-		if v.Verdict, v.Meaning, err = look(ctx, guard, id); err != nil {
-			return err
-		}
-		if err := v.recorded(ctx, pool, config); err != nil {
-			return err
-		}
-		return a.answer(c, v, v.Verdict == seen)
-	})
 }
 
 // The verdicts of a look that only reads.
@@ -54,14 +39,17 @@ const (
 	notSeen = "not seen"
 )
 
-func look(ctx context.Context, guard *txidem.Guard, id string) (string, string, error) {
-	there, err := guard.Seen(ctx, id)
+func (v *verdict) look(ctx context.Context, pool *pgxpool.Pool, guard *txidem.Guard, config *txidem.Config) error {
+	there, err := guard.Seen(ctx, v.ID)
 	switch {
 	case err != nil:
-		return refused(err)
+		if v.Verdict, v.Meaning, err = refused(err); err != nil {
+			return err
+		}
 	case there:
-		return seen, "it was processed", nil
+		v.Verdict, v.Meaning = seen, "it was processed"
 	default:
-		return notSeen, "it was not processed, or its record has expired, or a copy is being processed right now", nil
+		v.Verdict, v.Meaning = notSeen, "it was not processed, or its record has expired, or a copy is being processed right now"
 	}
+	return v.recorded(ctx, pool, config)
 }

@@ -5,14 +5,17 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/txidem/txidem-go/internal/sqlgen"
 	"github.com/txidem/txidem-go/txidem"
 )
 
 // The statements of the command line, for what the library does not say. All only read.
 
-// layoutQuery finds out which of the three kinds of table it is, and whether it is one of records at all.
+// layoutQuery finds out which of the three kinds of table it is, whether it is one of records at all, and whether it is
+// that of BabelQueue's PHP store.
 const layoutQuery = `SELECT c.relkind = 'p', column_names @> '{expires_at}',
-  column_names @> '{message_id}' AND column_names && '{consumer,expires_at}'
+  column_names @> '{message_id}' AND column_names && '{consumer,expires_at}',
+  column_names @> '{message_id,state,expires_at}' AND NOT column_names @> '{created_at}'
 FROM pg_catalog.pg_class AS c JOIN pg_catalog.pg_namespace AS n ON n.oid = c.relnamespace
 CROSS JOIN LATERAL (SELECT array_agg(a.attname::text) AS column_names FROM pg_catalog.pg_attribute AS a
   WHERE a.attrelid = c.oid AND NOT a.attisdropped) AS a
@@ -26,8 +29,8 @@ const (
 WHERE n.nspname = $1::text AND c.relname = $2::text AND d.partkey IS NOT NULL)`
 )
 
-// consumersQuery reads the whole table, or a sample of it. Parameters: consumers, and their retentions in seconds. Expired
-// is what a sweep would remove, which leaves five minutes more.
+// consumersQuery reads the whole table, or a sample of it. Parameters: consumers, and their sweepAge. Expired is what a
+// sweep would remove.
 const consumersQuery = `SELECT {consumer} AS consumer, count(*) AS records,
   count(*) FILTER (WHERE {at} > now() - interval '10 minutes') AS last_ten_minutes,
   count(*) FILTER (WHERE {at} > now() - interval '1 hour') AS last_hour,
@@ -88,9 +91,27 @@ WHERE message_id = $1::text AND coalesce(to_jsonb(record) ->> 'consumer', $2::te
 // consumerQuery reports whether there is any record of a consumer's. It reads the whole table when there is none.
 const consumerQuery = `SELECT EXISTS (SELECT FROM {table} AS record WHERE {consumer} = $1::text)`
 
-// strangersQuery reports whether there are records, and none of the consumers $1.
-const strangersQuery = `SELECT EXISTS (SELECT FROM {table})
-  AND NOT EXISTS (SELECT FROM {table} AS record WHERE {consumer} = ANY ($1::text[]))`
+// timesQuery returns the message times of the records with the ids $1, as a JSON object by id.
+const timesQuery = `SELECT jsonb_object_agg(message_id, jsonb_build_object('message_time', message_time)) FROM {table}
+WHERE message_id = ANY ($1::text[]) AND consumer = $2::text`
+
+// unnamedQuery returns a consumer with records that is not among $1, or NULL.
+const unnamedQuery = `SELECT (SELECT {consumer} FROM {table} AS record WHERE {consumer} <> ALL ($1::text[]) LIMIT 1)`
+
+// olderQuery reports whether consumer $1 has a record that is more than $2 seconds old.
+const olderQuery = `SELECT EXISTS (SELECT FROM {table} AS record, (SELECT $2::int8) AS given (seconds)
+WHERE {consumer} = $1::text AND {expired})`
+
+// olderInPartitionsQuery is olderQuery by message time, for the partitions named $3.
+const olderInPartitionsQuery = `SELECT EXISTS (SELECT FROM {table} AS record
+  JOIN pg_catalog.pg_class AS part ON part.oid = record.tableoid
+WHERE consumer = $1::text AND message_time < now() - make_interval(secs => $2::int8) AND part.relname = ANY ($3::text[]))`
+
+// phpLiveQuery counts the completed messages in the table of BabelQueue's PHP store.
+const phpLiveQuery = `SELECT count(*) FROM {table} WHERE state = 'seen'`
+
+// nowQuery returns the server's time in Unix seconds, which do not depend on the session's DateStyle.
+const nowQuery = `SELECT floor(extract(epoch FROM now()))::int8`
 
 // render fills in what depends on the table.
 func render(query string, c *txidem.Config) string {
@@ -98,18 +119,16 @@ func render(query string, c *txidem.Config) string {
 		"{consumer}", "record.consumer",
 		"{at}", "record.processed_at",
 		"{leased}", "record.processed_at IS NULL",
-		"{expired}", "coalesce(record.processed_at, (to_jsonb(record) ->> 'lease_until')::timestamptz)" +
-			" < now() - make_interval(secs => given.seconds + 300)",
 	}
 	if c.Layout == txidem.LayoutBabelQueue {
 		places = []string{
 			"{consumer}", "''::text",
 			"{at}", "record.created_at",
 			"{leased}", "false",
-			"{expired}", "record.expires_at < now() - interval '5 minutes'",
 		}
 	}
-	return strings.NewReplacer(append(places, "{table}", qualified(c))...).Replace(query)
+	expired := sqlgen.Table{BabelQueue: c.Layout == txidem.LayoutBabelQueue}.Expired("given.seconds")
+	return strings.NewReplacer(append(places, "{expired}", expired, "{table}", qualified(c))...).Replace(query)
 }
 
 // qualified returns the quoted name of the table with its schema.

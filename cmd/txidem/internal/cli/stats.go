@@ -127,10 +127,8 @@ func consumersOf(
 ) ([]consumerStats, error) {
 	var names []string
 	var seconds []int64
-	for _, consumer := range retention.consumers() {
-		if d := retention[consumer]; d > 0 {
-			names, seconds = append(names, consumer), append(seconds, int64(d.Seconds()))
-		}
+	for consumer, p := range retention.expiring(config) {
+		names, seconds = append(names, consumer), append(seconds, sweepAge(*config, p))
 	}
 	part := ""
 	if sample < 100 {
@@ -138,7 +136,7 @@ func consumersOf(
 	}
 	var all []consumerStats
 	err := reading(ctx, pool, func(tx pgx.Tx) error {
-		rows, err := tx.Query(ctx, strings.ReplaceAll(render(consumersQuery, config), "{sample}", part), names, seconds)
+		rows, err := tx.Query(ctx, render(strings.ReplaceAll(consumersQuery, "{sample}", part), config), names, seconds)
 		if err == nil {
 			all, err = pgx.CollectRows(rows, pgx.RowToStructByPos[consumerStats])
 		}
@@ -153,26 +151,28 @@ func consumersOf(
 	return all, nil
 }
 
-func (s *statsAnswer) text(w *strings.Builder) {
-	fmt.Fprintf(w, "%s: %s\n", s.Table, humanize.IBytes(s.Size.TotalBytes))
-	fmt.Fprintf(w, "  records %s%s, index %s%s, %d dead records, last vacuum %s\n\n",
+func (s *statsAnswer) text(w *printer) {
+	w.linef("%s: %s", s.Table, humanize.IBytes(s.Size.TotalBytes))
+	w.linef("  records %s%s, index %s%s, %d dead records, last vacuum %s",
 		humanize.IBytes(s.Size.TableBytes), inUse(s.Size.TableNeeds, s.Size.TableBytes),
 		humanize.IBytes(s.Size.IndexBytes), inUse(s.Size.IndexNeeds, s.Size.IndexBytes),
 		s.Size.DeadRecords, moment(s.Size.LastVacuum))
-	var lines strings.Builder
-	lines.WriteString("CONSUMER\tRECORDS\tCLAIMS/MIN\t1 HOUR\t1 DAY\t7 DAYS\t30 DAYS\tHELD\tEXPIRED\tOLDEST EXPIRED\n")
+	w.linef("")
+	rows := [][]any{{"CONSUMER", "RECORDS", "CLAIMS/MIN", "1 HOUR", "1 DAY", "7 DAYS", "30 DAYS", "HELD", "EXPIRED", "OLDEST EXPIRED"}}
 	for _, c := range s.Consumers {
 		expired := "-"
 		if c.Expired != nil {
 			expired = strconv.FormatInt(*c.Expired, 10)
 		}
-		fmt.Fprintf(&lines, "%s\t%d\t%.1f\t%d\t%d\t%d\t%d\t%d\t%s\t%s\n", cmp.Or(c.Consumer, "all"), c.Records,
-			float64(c.LastTenMinutes)/10, c.LastHour, c.LastDay, c.LastWeek, c.LastMonth, c.Held, expired,
-			moment(c.OldestExpired))
+		rows = append(rows, []any{
+			cmp.Or(c.Consumer, "all"), c.Records, fmt.Sprintf("%.1f", float64(c.LastTenMinutes)/10),
+			c.LastHour, c.LastDay, c.LastWeek, c.LastMonth, c.Held, expired, moment(c.OldestExpired),
+		})
 	}
-	columns(w, lines.String())
+	w.table(rows)
 	if len(s.AtWork) > 0 {
-		fmt.Fprintln(w, "\nat work now:")
+		w.linef("")
+		w.linef("at work now:")
 		printWork(w, s.AtWork)
 	}
 }

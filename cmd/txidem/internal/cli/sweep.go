@@ -5,12 +5,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
-	"strings"
+	"slices"
 	"time"
 
 	"github.com/dustin/go-humanize/english"
-	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/spf13/cobra"
 
@@ -24,6 +22,9 @@ of the service: a shorter one removes records that still make duplicates, and th
 It goes by steps of about 50 ms, beside deliveries, and can be interrupted at any time. Run it once an hour, as a cron job,
 where no service runs Guard.RunSweeper. A table in partitions has txidem maintain instead. The records of a table of
 BabelQueue say themselves when they expire, so that --retention is not used.
+
+It prints each consumer's cutoff. It exits with 2 and removes nothing if a consumer has two different retentions, or if a
+retention such as 12m (minutes) would remove records that are more than a day old: write 12mo or 12min.
 
 Ends with 5 when the table has records, but none of these consumers: they are misspelled most likely. Ends with 6 when
 another sweep of a consumer is at work, which was left to it.`
@@ -40,7 +41,7 @@ func newSweep(a *app) *cobra.Command {
 		RunE:    func(c *cobra.Command, _ []string) error { return a.sweep(c, retention, dryRun) },
 	}
 	retention.addFlag(c.Flags())
-	c.Flags().BoolVar(&dryRun, "dry-run", false, "only count them, which reads the whole table")
+	c.Flags().BoolVar(&dryRun, "dry-run", false, "validate and count only, which reads the whole table")
 	return c
 }
 
@@ -49,6 +50,9 @@ type swept struct {
 	Consumer string `json:"consumer"`
 	Removed  int64  `json:"removed"` // at least, where a connection broke; with --dry-run: would be removed
 	Busy     bool   `json:"busy"`    // another sweep is at work
+
+	Cutoff    *time.Time `json:"cutoff,omitempty"`     // older records had expired when the command started
+	NoRecords bool       `json:"no_records,omitempty"` // the consumer had none at all
 }
 
 type sweepAnswer struct {
@@ -56,75 +60,90 @@ type sweepAnswer struct {
 	Consumers []swept `json:"consumers"`
 }
 
-func (s *sweepAnswer) text(w *strings.Builder) {
+func (s *sweepAnswer) text(w *printer) {
 	for _, one := range s.Consumers {
 		consumer := cmp.Or(one.Consumer, "all")
 		records := english.Plural(int(one.Removed), "record", "")
 		switch {
 		case one.Busy:
-			fmt.Fprintf(w, "%s: another one is at work, %s removed\n", consumer, records)
+			w.linef("%s: another one is at work, %s removed", consumer, records)
 		case s.DryRun:
-			fmt.Fprintf(w, "%s: %s would be removed\n", consumer, records)
+			w.linef("%s: %s would be removed", consumer, records)
 		default:
-			fmt.Fprintf(w, "%s: %s removed\n", consumer, records)
+			w.linef("%s: %s removed", consumer, records)
+		}
+		if one.Cutoff != nil {
+			w.linef("  cutoff: %s", moment(one.Cutoff))
+		}
+		if one.NoRecords && one.Consumer != "" {
+			w.linef("  the table has no record of %q: is the name right?", one.Consumer)
 		}
 	}
 }
 
 func (a *app) sweep(c *cobra.Command, retention retentions, dryRun bool) error {
 	ctx := c.Context()
-	maps.DeleteFunc(retention, func(_ string, d time.Duration) bool { return d == 0 }) // those are kept for ever
 	return a.onTable(ctx, func(pool *pgxpool.Pool, config *txidem.Config) error {
-		if config.Layout == txidem.LayoutBabelQueue {
-			retention = retentions{"": 0} // there are no consumers, and each record says itself when it expires
-		}
-		if len(retention) == 0 {
-			return usage("--retention has to name a consumer whose records expire, like ledger=365d")
-		}
-		if err := anyKnown(ctx, pool, config, retention); err != nil {
+		plan, err := planSweep(c, pool, config, retention)
+		if err != nil {
 			return err
 		}
 		s := &sweepAnswer{DryRun: dryRun, Consumers: []swept{}}
 		if dryRun {
-			return errors.Join(s.count(ctx, pool, config, retention), a.print(c, s))
+			err = s.count(ctx, pool, config, retention, plan)
+		} else {
+			err = s.sweep(ctx, a, plan)
 		}
-		err := s.sweep(ctx, a, pool, *config, retention)
 		return errors.Join(a.print(c, s), err)
 	})
 }
 
-// anyKnown returns an error when none of the consumers has a record, though others have.
-func anyKnown(ctx context.Context, pool *pgxpool.Pool, config *txidem.Config, r retentions) error {
-	if config.Layout == txidem.LayoutBabelQueue {
-		return nil
+// plannedSweep is the sweep of one consumer.
+type plannedSweep struct {
+	swept
+	guard *txidem.Guard
+}
+
+// planSweep validates the retentions of all consumers, before any record is counted or removed.
+func planSweep(c *cobra.Command, pool *pgxpool.Pool, table *txidem.Config, given retentions) ([]plannedSweep, error) {
+	r := given.expiring(table)
+	if len(r) == 0 {
+		return nil, usage("--retention has to name a consumer whose records expire, like ledger=365d")
 	}
-	var strangers bool
-	err := reading(ctx, pool, func(tx pgx.Tx) error {
-		return tx.QueryRow(ctx, render(strangersQuery, config), r.consumers()).Scan(&strangers)
-	})
+	absent, err := r.checkConsumers(c, pool, table)
 	if err != nil {
-		return fmt.Errorf("looking for the consumers: %w", err)
+		return nil, err
 	}
-	if strangers {
-		return fail(Unknown, "%s has no record of %s: correct --retention (txidem stats lists the consumers)", qualified(config),
-			strings.Join(r.consumers(), ", "))
+	if err := r.checkExpiry(c.Context(), pool, table); err != nil {
+		return nil, err
 	}
-	return nil
+	now, err := readValue[int64](c.Context(), pool, nowQuery)
+	if err != nil {
+		return nil, fmt.Errorf("reading the server's clock: %w", err)
+	}
+	var plan []plannedSweep
+	for _, consumer := range r.consumers() {
+		config := *table
+		config.Consumer, config.Retention = cmp.Or(consumer, "all"), r[consumer].length
+		guard, err := txidem.New(pool, &config)
+		if err != nil {
+			return nil, err
+		}
+		cutoff := time.Unix(now-sweepAge(config, r[consumer]), 0).UTC()
+		plan = append(plan, plannedSweep{swept{Consumer: consumer, Cutoff: &cutoff, NoRecords: slices.Contains(absent, consumer)}, guard})
+	}
+	return plan, nil
 }
 
 // sweep sweeps the consumers one after another.
-func (s *sweepAnswer) sweep(ctx context.Context, a *app, pool *pgxpool.Pool, config txidem.Config, r retentions) error {
+func (s *sweepAnswer) sweep(ctx context.Context, a *app, plan []plannedSweep) error {
 	busy := false
-	for _, consumer := range r.consumers() {
-		config.Consumer, config.Retention = cmp.Or(consumer, "all"), r[consumer]
-		guard, err := txidem.New(pool, &config)
-		if err != nil {
-			return err
-		}
-		bar := a.progress("sweeping " + config.Consumer)
-		result, err := guard.Sweep(ctx, txidem.SweepOptions{Progress: bar.sweep})
+	for _, one := range plan {
+		bar := a.progress("sweeping " + one.Consumer)
+		result, err := one.guard.Sweep(ctx, txidem.SweepOptions{Progress: bar.sweep})
 		bar.end()
-		s.Consumers = append(s.Consumers, swept{Consumer: consumer, Removed: result.Deleted, Busy: result.Busy})
+		one.Removed, one.Busy = result.Deleted, result.Busy
+		s.Consumers = append(s.Consumers, one.swept)
 		if err != nil {
 			return err
 		}
@@ -137,16 +156,15 @@ func (s *sweepAnswer) sweep(ctx context.Context, a *app, pool *pgxpool.Pool, con
 }
 
 // count fills in what a sweep would remove.
-func (s *sweepAnswer) count(ctx context.Context, pool *pgxpool.Pool, config *txidem.Config, r retentions) error {
-	all, err := consumersOf(ctx, pool, config, r, 100)
-	for _, consumer := range r.consumers() {
-		one := swept{Consumer: consumer}
+func (s *sweepAnswer) count(ctx context.Context, pool *pgxpool.Pool, table *txidem.Config, r retentions, plan []plannedSweep) error {
+	all, err := consumersOf(ctx, pool, table, r, 100)
+	for _, one := range plan {
 		for _, found := range all {
-			if found.Consumer == consumer {
+			if found.Consumer == one.Consumer {
 				one.Removed = *found.Expired
 			}
 		}
-		s.Consumers = append(s.Consumers, one)
+		s.Consumers = append(s.Consumers, one.swept)
 	}
 	return err
 }

@@ -4,8 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
-	"strings"
 
 	"github.com/jackc/pgx/v5/pgxpool"
 
@@ -27,25 +25,22 @@ func (v *verdict) recorded(ctx context.Context, pool *pgxpool.Pool, c *txidem.Co
 	if v.Record, err = recordOf(ctx, pool, c, v.ID); err != nil {
 		return err
 	}
-	if v.Verdict != notSeen && v.Verdict != wouldRun {
-		return nil
-	}
-	if v.Record == nil {
-		return known(ctx, pool, c)
-	}
-	if other := otherTime(c, v.ID, v.Record); other != "" {
+	if other := otherTime(c, v.ID, v.Record); other != "" && v.isNew() {
 		v.Meaning += "; but the same id has a record with the time " + other + ": if that is the message, --made has to say so"
 	}
 	return nil
 }
 
-func (v *verdict) text(w *strings.Builder) {
-	fmt.Fprintf(w, "%s: %s\n", v.Verdict, v.Meaning)
+// isNew reports whether the message counts as not processed.
+func (v *verdict) isNew() bool { return v.Verdict == notSeen || v.Verdict == wouldRun }
+
+func (v *verdict) text(w *printer) {
+	w.linef("%s: %s", v.Verdict, v.Meaning)
 	if v.Record != nil {
-		fmt.Fprintf(w, "record: %s\n", v.Record)
+		w.linef("record: %s", v.Record)
 	}
 	if len(v.HeldBy) > 0 {
-		fmt.Fprintln(w, "held by:")
+		w.linef("held by:")
 		printWork(w, v.HeldBy)
 	}
 }

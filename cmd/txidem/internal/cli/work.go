@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -44,15 +43,13 @@ func blockers(ctx context.Context, pool *pgxpool.Pool, c *txidem.Config, pid uin
 	return slices.DeleteFunc(all, func(w work) bool { return !slices.Contains(waiting.WaitsFor, w.PID) }), nil
 }
 
-func printWork(w *strings.Builder, all []work) {
-	var lines strings.Builder
-	lines.WriteString("PID\tFOR\tSTATE\tWAITS FOR\tROLE\tAPPLICATION\tCLIENT\n")
+func printWork(w *printer, all []work) {
+	rows := [][]any{{"PID", "FOR", "STATE", "WAITS FOR", "ROLE", "APPLICATION", "CLIENT"}}
 	for _, one := range all {
 		since := time.Duration(one.Seconds * float64(time.Second)).Round(time.Millisecond)
-		fmt.Fprintf(&lines, "%d\t%s\t%s\t%s\t%s\t%s\t%s\n", one.PID, since, one.State, pids(one.WaitsFor), one.Role,
-			one.Application, one.Client)
+		rows = append(rows, []any{one.PID, since, one.State, pids(one.WaitsFor), one.Role, one.Application, one.Client})
 	}
-	columns(w, lines.String())
+	w.table(rows)
 }
 
 func pids(all []uint32) string {

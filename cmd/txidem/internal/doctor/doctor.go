@@ -5,12 +5,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
+	"slices"
 	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"github.com/txidem/txidem-go/cmd/txidem/internal/quote"
 	"github.com/txidem/txidem-go/txidem"
 )
 
@@ -26,17 +27,13 @@ const (
 // Finding is one thing that is wrong.
 type Finding struct {
 	Severity   Severity `json:"severity"`
-	Name       string   `json:"name"`       // one word for programs, such as "fsync": it stays the same
-	Text       string   `json:"text"`       // what was found, what it means for messages, and what to do
-	Statements []string `json:"statements"` // what to type in psql, one after another: not in one transaction
+	Name       string   `json:"name"`               // one word for programs, such as "fsync": it stays the same
+	Text       string   `json:"text"`               // what was found, what it means for messages, and what to do
+	Statements []string `json:"statements"`         // what to type in psql, one after another: not in one transaction
+	Commands   []string `json:"commands,omitempty"` // what to run in a shell
 
 	// about tells the finding from others of its name where the text has figures that change from look to look.
 	about string
-}
-
-// String is the finding as an operator reads it, with each statement in a line of its own.
-func (f Finding) String() string {
-	return strings.Join(append([]string{fmt.Sprintf("%s %s: %s", f.Severity, f.Name, f.Text)}, f.Statements...), "\n    ")
 }
 
 // Same reports whether f is what g was at another look.
@@ -58,6 +55,13 @@ type Options struct {
 
 	// HandlerTime is how long the slowest handler takes. Default 0: timeouts are not compared with it.
 	HandlerTime time.Duration
+
+	// Accept lists the names of findings to omit. It is ignored when a finding ends the examination early, so that an
+	// incomplete examination never passes. Default none.
+	Accept []string
+
+	// Commands builds the suggested command lines. Required.
+	Commands Commands
 }
 
 // errFinal ends an examination: after what was found, no further look is possible.
@@ -83,6 +87,8 @@ var checks = []struct {
 	{"look at the retention", (*examination).retention},
 	{"look at table and session", (*examination).guard},
 	{"look for missing migrations", (*examination).steps},
+	{"look at the horizon", (*examination).horizon},
+	{"look at the grants", (*examination).exposed},
 	{"look at the settings of other roles", (*examination).elsewhere},
 	{"look at the timeouts", (*examination).timeouts},
 	{"look at the standbys", (*examination).standbys},
@@ -107,9 +113,9 @@ func Examine(ctx context.Context, services *pgxpool.Config, o Options) ([]Findin
 	}
 	defer e.pool.Close()
 	if err = e.run(ctx); errors.Is(err, errFinal) {
-		err = nil
+		return e.found, nil
 	}
-	return e.found, err
+	return slices.DeleteFunc(e.found, func(f Finding) bool { return slices.Contains(o.Accept, f.Name) }), err
 }
 
 func (e *examination) run(ctx context.Context) error {
@@ -132,7 +138,10 @@ func (e *examination) run(ctx context.Context) error {
 // add adds a finding, with what helps.
 func (e *examination) add(f Finding, c cure) {
 	f.Text += c.text
-	f.Statements = append([]string{}, c.statements...) // a list in JSON too
+	f.Statements, f.Commands = []string{}, c.commands // a list in JSON too
+	for _, statement := range c.statements {
+		f.Statements = append(f.Statements, quote.SQL(statement))
+	}
 	e.found = append(e.found, f)
 }
 

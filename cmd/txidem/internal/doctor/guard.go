@@ -6,6 +6,7 @@ import (
 	"errors"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/txidem/txidem-go/txidem"
@@ -87,7 +88,18 @@ func (e *examination) problem(ctx context.Context, p *txidem.CheckError) error {
 	if harmless(p.Name) {
 		f.Severity = Advice
 	}
+	if p.Name == "partitions" && strings.Contains(p.Problem, maintainCommand) {
+		return e.addMaintain(ctx, f)
+	}
+	if text, drop, found := strings.Cut(p.Problem, ": drop it by "); found {
+		f.Text = text
+		e.add(f, cure{text: ": drop it", statements: []string{drop + ";"}})
+		return nil
+	}
 	c, err := e.cure(ctx, p.Name)
+	if p.Name == "fsync" || p.Name == "full_page_writes" {
+		c.text += ". If your storage makes this safe, pass --accept " + p.Name + " and list it in Config.AcceptFindings"
+	}
 	e.add(f, c)
 	return err
 }

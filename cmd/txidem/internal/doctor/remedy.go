@@ -33,10 +33,11 @@ var repairs = map[string][]string{
 	"further_privileges": {`GRANT UPDATE, DELETE ON {table} TO {role};`},
 }
 
-// cure is what helps against a finding: statements to type, or a text for what no statement changes.
+// cure is what helps against a finding: statements or commands to run, or a text for what no statement changes.
 type cure struct {
 	text       string // begins with the end of the sentence before
 	statements []string
+	commands   []string
 }
 
 // typing is a cure by statements.

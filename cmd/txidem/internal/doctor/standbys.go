@@ -1,8 +1,10 @@
 package doctor
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"strings"
 )
 
 // standbyQuery counts what COMMIT waits for, and the standbys that it does not wait for. What receives WAL without applying
@@ -13,7 +15,7 @@ const standbyQuery = `SELECT count(*) FILTER (WHERE r.sync_state IN ('sync', 'qu
   count(*) FILTER (WHERE r.sync_state IS NULL AND NOT logical),
   current_setting('synchronous_standby_names'),
   coalesce(substring(current_setting('synchronous_standby_names') FROM '(?i)^\s*(?:any|first)?\s*(\d+)\s*\('), '1')::int4,
-  current_setting('synchronous_commit')
+  current_setting('synchronous_commit'), pg_has_role('pg_read_all_stats', 'USAGE')
 FROM pg_catalog.pg_stat_replication AS r, LATERAL (SELECT EXISTS (
   SELECT FROM pg_catalog.pg_replication_slots AS s WHERE s.active_pid = r.pid AND s.slot_type = 'logical')) AS l (logical)`
 
@@ -23,36 +25,66 @@ type replication struct {
 	names                    string // synchronous_standby_names
 	needed                   int    // of them
 	commit                   string // synchronous_commit
+	seesAll                  bool   // the role has pg_read_all_stats
 }
+
+// waits reports whether this session's commits wait for a standby.
+func (r replication) waits() bool { return r.names != "" && r.commit != "local" && r.commit != "off" }
 
 // standbys looks whether a failover keeps what was acknowledged, and whether COMMIT waits for a standby that is away.
 func (e *examination) standbys(ctx context.Context) error {
 	var r replication
-	err := e.row(ctx, standbyQuery).Scan(&r.waitedFor, &r.async, &r.hidden, &r.names, &r.needed, &r.commit)
+	err := e.row(ctx, standbyQuery).Scan(&r.waitedFor, &r.async, &r.hidden, &r.names, &r.needed, &r.commit, &r.seesAll)
 	if err != nil || e.has("standby") {
 		return err
 	}
-	switch {
-	case r.hidden > 0:
-		c, err := e.cure(ctx, "standby_hidden")
-		e.advise("standby_hidden", "this role does not see what the server replicates to, and whether COMMIT waits for it: if "+
-			"not, a failover loses acknowledged messages. Let it see, and look again", c)
+	if err := cmp.Or(e.commitSkipsStandby(ctx, r), e.statisticsHidden(ctx, r)); err != nil || r.hidden > 0 {
 		return err
+	}
+	switch {
 	case r.names == "" && r.async > 0:
 		e.advise("standby_async", "no COMMIT waits for a standby: a failover loses the messages that were acknowledged "+
 			"last, effect and record together, and the broker does not send them again. If a standby is to take over, "+
 			"have COMMIT wait for one, which it then also does while none is there",
 			typing("ALTER SYSTEM SET synchronous_standby_names = 'ANY 1 (*)';", reload))
-	case r.names != "" && r.commit == "local":
-		c, err := e.cure(ctx, "synchronous_commit")
-		e.broken("synchronous_commit", "synchronous_commit is local, so that COMMIT does not wait for the synchronous "+
-			"standby: a failover loses acknowledged messages", c)
-		return err
-	case r.names != "" && r.commit != "off" && r.waitedFor < r.needed:
+	case r.waits() && r.waitedFor < r.needed:
 		e.broken("standby_missing", fmt.Sprintf("COMMIT waits for %d of the standbys %q, and %d are connected: no message "+
 			"gets done. Start the standby; or go on without it, and lose messages if this server is lost",
 			r.needed, r.names, r.waitedFor),
 			typing("ALTER SYSTEM SET synchronous_standby_names = '';", reload))
 	}
 	return nil
+}
+
+// commitSkipsStandby reports a session that opts out of synchronous replication.
+func (e *examination) commitSkipsStandby(ctx context.Context, r replication) error {
+	if r.names == "" || r.waits() {
+		return nil
+	}
+	f := Finding{Severity: Broken, Name: "synchronous_commit", Text: "synchronous_standby_names is set, but synchronous_commit is " +
+		r.commit + ": acks do not wait for the standby, so a failover loses acknowledged messages"}
+	if r.hidden > 0 {
+		f.Severity = Advice // this role cannot see whether any receiver is a standby that could take over
+	}
+	c, err := e.cure(ctx, f.Name)
+	e.add(f, c)
+	return err
+}
+
+// statisticsHidden reports what the role misses without pg_read_all_stats.
+func (e *examination) statisticsHidden(ctx context.Context, r replication) error {
+	var missed []string
+	if r.hidden > 0 {
+		missed = append(missed, "doctor cannot see what the server replicates to, and whether COMMIT waits for it")
+	}
+	if r.waits() && !r.seesAll {
+		missed = append(missed, "database/sql drivers other than pgx cannot detect a replication wait that an administrator "+
+			"canceled (pgx does not need the role; see docs/replication.md)")
+	}
+	if missed == nil {
+		return nil
+	}
+	c, err := e.cure(ctx, "standby_hidden")
+	e.advise("standby_hidden", "this role lacks pg_read_all_stats: "+strings.Join(missed, "; "), c)
+	return err
 }

@@ -3,43 +3,52 @@ package doctor
 import (
 	"context"
 	"fmt"
+	"strconv"
 
+	"github.com/txidem/txidem-go/internal/sqlgen"
 	"github.com/txidem/txidem-go/txidem"
 )
 
-// missingQuery lists the columns that later steps of the migrations add to the table $1, and that it does not have.
-const missingQuery = `SELECT coalesce(string_agg(w.name, ', '), '')
+// missingQuery lists the columns that later migrations add to table $1 and that it lacks, and reports whether the tables $2
+// and $3 exist.
+const missingQuery = `SELECT coalesce(string_agg(w.name, ', '), ''),
+  to_regclass($2::text) IS NOT NULL, to_regclass($3::text) IS NOT NULL
 FROM unnest(ARRAY['lease_until', 'lease_token', 'fingerprint', 'result']) AS w (name)
 WHERE NOT EXISTS (SELECT FROM pg_catalog.pg_attribute AS a
   WHERE a.attrelid = to_regclass($1::text) AND a.attname = w.name AND NOT a.attisdropped)`
 
-// steps looks whether all migrations were applied. It goes by the columns: another tool leaves no version here.
+// steps checks that all migrations were applied. It goes by what they create, because other tools leave no version here.
 func (e *examination) steps(ctx context.Context) error {
-	if e.config.Layout == txidem.LayoutBabelQueue {
-		return nil // which has none of them
-	}
-	var missing string
-	err := e.row(ctx, missingQuery, e.table()).Scan(&missing)
-	if err != nil || missing == "" {
+	var columns string
+	var horizon, versioned bool
+	versions := sqlgen.Qualify(e.config.Schema, sqlgen.VersionTable(e.config.Table))
+	err := e.row(ctx, missingQuery, e.table(), e.horizonTable(), versions).Scan(&columns, &horizon, &versioned)
+	switch {
+	case err != nil:
 		return err
+	case columns != "" && e.config.Layout != txidem.LayoutBabelQueue:
+		return e.addMigration(ctx, versioned, 1, fmt.Sprintf("table %s lacks the columns %s: messages are processed without, but "+
+			"leases, fingerprints and results fail", e.table(), columns))
+	case !horizon && e.usesHorizon():
+		return e.addMigration(ctx, versioned, 3, fmt.Sprintf("table %s does not exist: messages are processed, but %s",
+			e.horizonTable(), withoutHorizon))
+	default:
+		return nil
 	}
-	e.advise("migrations", fmt.Sprintf("table %s lacks the columns %s: messages are processed without, but leases, "+
-		"fingerprints and results fail. Apply the missing steps by %s, or by the migration tool that made the table",
-		e.table(), missing, e.migrateUp()), cure{})
-	return nil
 }
 
-// migrateUp returns the command that applies them, with the flags that say which table it is.
-func (e *examination) migrateUp() string {
-	command := "txidem migrate up"
-	if e.config.Schema != "public" {
-		command += fmt.Sprintf(" --schema %q", e.config.Schema)
+// addMigration adds a finding about the steps after a version. Without a version table, migrate up would try to create the
+// record table again, so the command prints the SQL instead.
+func (e *examination) addMigration(ctx context.Context, versioned bool, after int, problem string) error {
+	text, args := ". Apply the missing steps as the table's owner"+e.Commands.Note, []string{"migrate", "up"}
+	if !versioned {
+		text = ". Print the missing steps, and apply them with the tool that created the table"
+		args = []string{"migrate", "print", "--after", strconv.Itoa(after)}
 	}
-	if e.config.Table != "txidem_messages" {
-		command += fmt.Sprintf(" --table %q", e.config.Table)
+	if e.config.Layout == txidem.LayoutBabelQueue {
+		args = append(args, "--babelqueue")
 	}
-	if e.config.Layout == txidem.LayoutPartitioned {
-		command += " --partition-by day (or week, or month, as it is)"
-	}
-	return command
+	interval, _, err := e.partitionBy(ctx)
+	e.advise("migrations", problem, cure{text: text, commands: []string{e.Commands.Line(interval, args...)}})
+	return err
 }

@@ -6,6 +6,8 @@ import (
 	"fmt"
 
 	"github.com/jackc/pgx/v5"
+
+	"github.com/txidem/txidem-go/cmd/txidem/internal/quote"
 )
 
 // vacuumQuery returns the table of those behind $1, partitions included, that vacuum has left the most behind, and whether
@@ -80,5 +82,5 @@ func (e *examination) holder(ctx context.Context) (string, error) {
 	if errors.Is(err, pgx.ErrNoRows) {
 		return "", nil
 	}
-	return fmt.Sprintf(". What may be in its way the longest is %s; this ends it: %s", what, ends), err
+	return fmt.Sprintf(". What may be in its way the longest is %s; this ends it: %s", what, quote.SQL(ends)), err
 }

@@ -1,0 +1,66 @@
+package doctor
+
+import (
+	"cmp"
+	"context"
+	"strings"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/txidem/txidem-go/internal/sqlgen"
+	"github.com/txidem/txidem-go/txidem"
+)
+
+// Commands builds the txidem command lines that findings suggest.
+type Commands struct {
+	// Line returns a quoted command line for the examined table. partitionBy is empty for a table without partitions.
+	Line func(partitionBy string, args ...string) string
+
+	// Note ends the sentence that introduces a command.
+	Note string
+
+	// PartitionBy is the interval to suggest for a partitioned table that has no partitions yet. Default: week.
+	PartitionBy string
+
+	// KeepAll is a value for --retention with which maintain drops nothing.
+	KeepAll string
+}
+
+// intervalQuery returns the value of --partition-by that fits the partitions of table $2 in schema $1, if it has any.
+// It follows sqlgen.PlainDates.
+const intervalQuery = `SELECT CASE WHEN max(high - low) IS NULL THEN '' WHEN max(high - low) <= interval '1 day' THEN 'day'
+  WHEN max(high - low) <= interval '7 days' THEN 'week' ELSE 'month' END
+FROM (` + sqlgen.PartitionEdges + `
+  FROM (SELECT pg_get_expr(c.relpartbound, c.oid) AS bounds FROM pg_catalog.pg_inherits AS i
+    JOIN pg_catalog.pg_class AS c ON c.oid = i.inhrelid JOIN pg_catalog.pg_class AS root ON root.oid = i.inhparent
+    JOIN pg_catalog.pg_namespace AS n ON n.oid = root.relnamespace
+    WHERE n.nspname = $1::text AND root.relname = $2::text) AS part) AS edges`
+
+// partitionBy returns the table's interval, and whether it had to be assumed.
+func (e *examination) partitionBy(ctx context.Context) (interval string, assumed bool, err error) {
+	if e.config.Layout != txidem.LayoutPartitioned {
+		return "", false, nil
+	}
+	err = e.reading(ctx, func(tx pgx.Tx) error {
+		if _, err := tx.Exec(ctx, sqlgen.PlainDates); err != nil {
+			return err
+		}
+		return tx.QueryRow(ctx, intervalQuery, e.config.Schema, e.config.Table).Scan(&interval)
+	})
+	return cmp.Or(interval, e.Commands.PartitionBy, "week"), interval == "", err
+}
+
+// maintainCommand is how Check refers to the command, without the flags that it needs.
+const maintainCommand = "txidem maintain"
+
+// addMaintain adds a finding about missing partitions, with the complete command that creates them.
+func (e *examination) addMaintain(ctx context.Context, f Finding) error {
+	interval, assumed, err := e.partitionBy(ctx)
+	f.Text = strings.ReplaceAll(f.Text, "or "+maintainCommand, "or the command below as the table's owner"+e.Commands.Note)
+	text := ". The command drops nothing, because one of its retentions is 0"
+	if assumed {
+		text += ". The first run fixes the interval and the oldest partition: check --partition-by and --retention against the services"
+	}
+	e.add(f, cure{text: text, commands: []string{e.Commands.Line(interval, "maintain", "--retention", e.Commands.KeepAll)}})
+	return err
+}
