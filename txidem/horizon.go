@@ -18,7 +18,7 @@ import (
 // recent is the age up to which a message stays ahead of every horizon for as long as its claim can wait.
 func (c Config) recent() time.Duration { return sqlgen.MinHorizonAge - c.InFlightWait - claimGrace }
 
-// looksRecent guesses by the client's clock. The server checks, so a wrong guess only costs a second claim.
+// looksRecent guesses by the client's clock. The server checks, so a wrong guess only costs further claims.
 func (g *Guard) looksRecent(m *message) bool {
 	return !m.aged && time.Since(m.made) < g.cfg.recent()/2
 }
@@ -34,7 +34,7 @@ func (g *Guard) needsHorizon(found record, m *message) bool {
 	return true
 }
 
-// detectHorizons spares the first old message its second claim.
+// detectHorizons spares the first old message its further claims.
 func (g *Guard) detectHorizons(ctx context.Context, ask asker) error {
 	var readable int64
 	err := ask.row(ctx, g.table().ReadableHorizons(), nil, into(&readable))

@@ -25,6 +25,7 @@ type message struct {
 	aged     bool      // the server has found it old enough to need the horizon
 	leased   bool      // it is claimed for a lease
 	replayed bool      // it runs whether or not it was processed
+	claims   int       // how many have been sent
 	missed   int       // claims that made no record, and found none
 	server   serverID  // where its record was last written or read
 	own      [2]any    // room for what claims returns
@@ -32,6 +33,7 @@ type message struct {
 
 // claims returns the statements that claim the message, and the parameters of their own.
 func (g *Guard) claims(m *message) (*sqlgen.Claims, []any) {
+	m.claims++
 	sql := g.statements(m)
 	claim, own := &sql.Claim, m.own[:0]
 	if m.timed() {
@@ -71,8 +73,12 @@ func (m *message) timed() bool { return !m.made.IsZero() && !m.late && !m.ours &
 func (g *Guard) looks(m *message) (*sqlgen.Looks, []any) {
 	sql := g.statements(m)
 	look, own := &sql.Look, m.own[:0]
-	if m.timed() {
-		look = &sql.LookTimed
+	switch {
+	case !m.timed():
+	case m.claims == 1:
+		look = &sql.LookTimed // enough for a duplicate; any other message is claimed again
+	default:
+		look = &sql.LookSwept
 	}
 	if g.partitioned() || m.timed() {
 		own = append(own, m.made)

@@ -20,8 +20,10 @@ const (
 const SweptText = "txidem: the record was swept during the claim"
 
 const (
-	// sweptUntil is NULL if no row is visible.
-	sweptUntil = `(SELECT max(swept_until) FROM {horizon} WHERE consumer IN ('', $2::text))`
+	// sweptUntil lists both horizons that apply, each NULL if it has no row. Two index lookups are cheaper than the bitmap scan
+	// and aggregate of a single subquery.
+	sweptUntil = `(SELECT swept_until FROM {horizon} WHERE consumer = ''),
+      (SELECT swept_until FROM {horizon} WHERE consumer = $2::text)`
 
 	// sweptMeanwhile decides the race with a sweep that commits after the claim's snapshot was taken: the claim sees the old
 	// horizon, and its INSERT finds the key free. The snapshot then still shows the deleted record. Looking for that on every

@@ -86,8 +86,8 @@ const found = lookStart + `
     ELSE 2 END,
   {expired}`
 
-// clock compares the time of a message with the server's clock and the horizon.
-const clock = `CASE WHEN given.made < {low} THEN 1 WHEN given.made > {high} THEN 2{behind horizon} ELSE 0 END`
+// clock compares the time of a message with the server's clock.
+const clock = `CASE WHEN given.made < {low} THEN 1 WHEN given.made > {high} THEN 2{more cases} ELSE 0 END`
 
 const lookStart = `CASE WHEN message_id IS NULL THEN 0`
 

@@ -73,6 +73,9 @@ type Statements struct {
 	// each message, also when it has no record.
 	LookTimed Looks
 
+	// LookSwept is LookTimed that also compares the time with the horizon.
+	LookSwept Looks
+
 	// Mark marks the transaction of a message without an id, as Claim does for the others.
 	// Parameter: idle_in_transaction_session_timeout.
 	Mark string
@@ -152,9 +155,8 @@ func New(t Table) Statements {
 		ClaimTimed: t.claims(true),
 		Clear:      t.render(t.clear(), 4, false),
 		Look:       Looks{One: t.render(t.orBefore(lookOne, oneOfBoth), 3, false), Many: t.render(t.orBefore(lookMany, manyOfBoth), 3, false)},
-		LookTimed: Looks{
-			One: t.render(t.orBefore(lookOneTimed, oneOfBoth), 3, true), Many: t.render(t.orBefore(lookManyTimed, manyOfBoth), 3, true),
-		},
+		LookTimed:  t.timedLooks(""),
+		LookSwept:  t.timedLooks("{behind horizon}"),
 		Mark:       t.columns(mark),
 		Delete:     t.render(t.orBefore(deleteOne, deletedOfBoth), 3, false),
 		Processed:  t.render(t.orBefore(processedAt, firstOfBoth), 3, false),
@@ -164,6 +166,14 @@ func New(t Table) Statements {
 		s.Look = s.LookTimed // each record is found by its time
 	}
 	return s
+}
+
+// timedLooks renders the lookups of messages whose time is known, with further cases for that time.
+func (t Table) timedLooks(cases string) Looks {
+	render := func(text, both string) string {
+		return t.render(t.orBefore(strings.ReplaceAll(text, "{more cases}", cases), both), 3, true)
+	}
+	return Looks{One: render(lookOneTimed, oneOfBoth), Many: render(lookManyTimed, manyOfBoth)}
 }
 
 // claims renders the forms of a claim.

@@ -42,7 +42,7 @@ func TestStatementsAreGolden(t *testing.T) {
 
 		"horizon":        NewHorizon(DefaultSchema, DefaultTable),
 		"horizon.claims": New(moving).ClaimTimed,
-		"horizon.looks":  New(moving).LookTimed,
+		"horizon.looks":  New(moving).LookSwept,
 		"former.move":    NewMove(moving, MoveOptions{Extended: true, Update: true}),
 		"former.results": NewResults(moving),
 		"php.former":     New(php),

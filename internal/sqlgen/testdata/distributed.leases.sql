@@ -1,6 +1,6 @@
 -- Token
 SELECT coalesce(max(lease_token), 0) FROM "public"."txidem_messages"
-WHERE message_id = $1::text AND consumer = $2::text;
+WHERE message_id = $1::text AND consumer = $2::text AND lease_token >= (extract(epoch FROM statement_timestamp()) * 1000000)::bigint;
 
 -- Grant
 UPDATE "public"."txidem_messages" SET lease_token = greatest((extract(epoch FROM statement_timestamp()) * 1000000)::bigint, $3::bigint + 1),

@@ -11,7 +11,9 @@ before AS (
   INSERT INTO "public"."txidem_messages" (message_id, consumer, processed_at)
   SELECT $1::text, $2::text, statement_timestamp() FROM bounded
   WHERE $5::timestamptz BETWEEN statement_timestamp() - make_interval(secs => 3600) AND statement_timestamp() + make_interval(secs => 300)
-    AND $5::timestamptz > greatest('-infinity', (SELECT max(swept_until) FROM "public"."txidem_partitions_horizon" WHERE consumer IN ('', $2::text)), (SELECT max(swept_until) FROM "public"."txidem_messages_horizon" WHERE consumer IN ('', $2::text)))
+    AND $5::timestamptz > greatest('-infinity', (SELECT swept_until FROM "public"."txidem_partitions_horizon" WHERE consumer = ''),
+      (SELECT swept_until FROM "public"."txidem_partitions_horizon" WHERE consumer = $2::text), (SELECT swept_until FROM "public"."txidem_messages_horizon" WHERE consumer = ''),
+      (SELECT swept_until FROM "public"."txidem_messages_horizon" WHERE consumer = $2::text))
   ON CONFLICT (message_id, consumer) DO NOTHING
   RETURNING 1
 ),
@@ -19,7 +21,9 @@ claim AS (
   INSERT INTO "public"."txidem_partitions" AS inserted (message_id, consumer, message_time, processed_at)
   SELECT $1::text, $2::text, $5::timestamptz, statement_timestamp() FROM bounded, before
   WHERE $5::timestamptz BETWEEN statement_timestamp() - make_interval(secs => 3600) AND statement_timestamp() + make_interval(secs => 300)
-    AND $5::timestamptz > greatest('-infinity', (SELECT max(swept_until) FROM "public"."txidem_partitions_horizon" WHERE consumer IN ('', $2::text)), (SELECT max(swept_until) FROM "public"."txidem_messages_horizon" WHERE consumer IN ('', $2::text)))
+    AND $5::timestamptz > greatest('-infinity', (SELECT swept_until FROM "public"."txidem_partitions_horizon" WHERE consumer = ''),
+      (SELECT swept_until FROM "public"."txidem_partitions_horizon" WHERE consumer = $2::text), (SELECT swept_until FROM "public"."txidem_messages_horizon" WHERE consumer = ''),
+      (SELECT swept_until FROM "public"."txidem_messages_horizon" WHERE consumer = $2::text))
   ON CONFLICT (message_id, consumer, message_time) DO NOTHING
   RETURNING 1, (CASE WHEN NOT EXISTS (SELECT FROM "public"."txidem_partitions_horizon" WHERE consumer = '' AND xmax = 0)
     AND (SELECT true FROM "public"."txidem_partitions" WHERE message_id = inserted.message_id AND consumer = $2::text AND message_time = inserted.message_time)
@@ -45,7 +49,9 @@ before AS (
   INSERT INTO "public"."txidem_messages" (message_id, consumer, processed_at)
   SELECT $1::text, $2::text, statement_timestamp() FROM bounded
   WHERE $5::timestamptz BETWEEN statement_timestamp() - make_interval(secs => 3600) AND statement_timestamp() + make_interval(secs => 300)
-    AND $5::timestamptz > greatest('-infinity', (SELECT max(swept_until) FROM "public"."txidem_partitions_horizon" WHERE consumer IN ('', $2::text)), (SELECT max(swept_until) FROM "public"."txidem_messages_horizon" WHERE consumer IN ('', $2::text)))
+    AND $5::timestamptz > greatest('-infinity', (SELECT swept_until FROM "public"."txidem_partitions_horizon" WHERE consumer = ''),
+      (SELECT swept_until FROM "public"."txidem_partitions_horizon" WHERE consumer = $2::text), (SELECT swept_until FROM "public"."txidem_messages_horizon" WHERE consumer = ''),
+      (SELECT swept_until FROM "public"."txidem_messages_horizon" WHERE consumer = $2::text))
   ON CONFLICT (message_id, consumer) DO NOTHING
   RETURNING 1
 ),
@@ -53,7 +59,9 @@ claim AS (
   INSERT INTO "public"."txidem_partitions" AS inserted (message_id, consumer, message_time, processed_at)
   SELECT $1::text, $2::text, $5::timestamptz, statement_timestamp() FROM bounded, before
   WHERE $5::timestamptz BETWEEN statement_timestamp() - make_interval(secs => 3600) AND statement_timestamp() + make_interval(secs => 300)
-    AND $5::timestamptz > greatest('-infinity', (SELECT max(swept_until) FROM "public"."txidem_partitions_horizon" WHERE consumer IN ('', $2::text)), (SELECT max(swept_until) FROM "public"."txidem_messages_horizon" WHERE consumer IN ('', $2::text)))
+    AND $5::timestamptz > greatest('-infinity', (SELECT swept_until FROM "public"."txidem_partitions_horizon" WHERE consumer = ''),
+      (SELECT swept_until FROM "public"."txidem_partitions_horizon" WHERE consumer = $2::text), (SELECT swept_until FROM "public"."txidem_messages_horizon" WHERE consumer = ''),
+      (SELECT swept_until FROM "public"."txidem_messages_horizon" WHERE consumer = $2::text))
   ON CONFLICT (message_id, consumer, message_time) DO NOTHING
   RETURNING 1, (CASE WHEN NOT EXISTS (SELECT FROM "public"."txidem_partitions_horizon" WHERE consumer = '' AND xmax = 0)
     AND (SELECT true FROM "public"."txidem_partitions" WHERE message_id = inserted.message_id AND consumer = $2::text AND message_time = inserted.message_time)
@@ -81,7 +89,9 @@ before AS (
   INSERT INTO "public"."txidem_messages" (message_id, consumer, processed_at)
   SELECT given.id, $2::text, statement_timestamp() FROM bounded, unnest($1::text[], $5::timestamptz[]) AS given (id, made)
   WHERE given.made BETWEEN statement_timestamp() - make_interval(secs => 3600) AND statement_timestamp() + make_interval(secs => 300)
-    AND given.made > greatest('-infinity', (SELECT max(swept_until) FROM "public"."txidem_partitions_horizon" WHERE consumer IN ('', $2::text)), (SELECT max(swept_until) FROM "public"."txidem_messages_horizon" WHERE consumer IN ('', $2::text)))
+    AND given.made > greatest('-infinity', (SELECT swept_until FROM "public"."txidem_partitions_horizon" WHERE consumer = ''),
+      (SELECT swept_until FROM "public"."txidem_partitions_horizon" WHERE consumer = $2::text), (SELECT swept_until FROM "public"."txidem_messages_horizon" WHERE consumer = ''),
+      (SELECT swept_until FROM "public"."txidem_messages_horizon" WHERE consumer = $2::text))
   ON CONFLICT (message_id, consumer) DO NOTHING
   RETURNING message_id
 ),
@@ -89,7 +99,9 @@ claim AS (
   INSERT INTO "public"."txidem_partitions" AS inserted (message_id, consumer, message_time, processed_at)
   SELECT given.id, $2::text, given.made, statement_timestamp() FROM bounded, unnest($1::text[], $5::timestamptz[]) AS given (id, made) JOIN before ON before.message_id = given.id
   WHERE given.made BETWEEN statement_timestamp() - make_interval(secs => 3600) AND statement_timestamp() + make_interval(secs => 300)
-    AND given.made > greatest('-infinity', (SELECT max(swept_until) FROM "public"."txidem_partitions_horizon" WHERE consumer IN ('', $2::text)), (SELECT max(swept_until) FROM "public"."txidem_messages_horizon" WHERE consumer IN ('', $2::text)))
+    AND given.made > greatest('-infinity', (SELECT swept_until FROM "public"."txidem_partitions_horizon" WHERE consumer = ''),
+      (SELECT swept_until FROM "public"."txidem_partitions_horizon" WHERE consumer = $2::text), (SELECT swept_until FROM "public"."txidem_messages_horizon" WHERE consumer = ''),
+      (SELECT swept_until FROM "public"."txidem_messages_horizon" WHERE consumer = $2::text))
   ON CONFLICT (message_id, consumer, message_time) DO NOTHING
   RETURNING message_id, (CASE WHEN NOT EXISTS (SELECT FROM "public"."txidem_partitions_horizon" WHERE consumer = '' AND xmax = 0)
     AND (SELECT true FROM "public"."txidem_partitions" WHERE message_id = inserted.message_id AND consumer = $2::text AND message_time = inserted.message_time)
@@ -111,7 +123,9 @@ before AS (
   INSERT INTO "public"."txidem_messages" (message_id, consumer, processed_at)
   SELECT $1::text, $2::text, statement_timestamp() FROM bounded
   WHERE $4::timestamptz BETWEEN statement_timestamp() - make_interval(secs => 3600) AND statement_timestamp() + make_interval(secs => 300)
-    AND $4::timestamptz > greatest('-infinity', (SELECT max(swept_until) FROM "public"."txidem_partitions_horizon" WHERE consumer IN ('', $2::text)), (SELECT max(swept_until) FROM "public"."txidem_messages_horizon" WHERE consumer IN ('', $2::text)))
+    AND $4::timestamptz > greatest('-infinity', (SELECT swept_until FROM "public"."txidem_partitions_horizon" WHERE consumer = ''),
+      (SELECT swept_until FROM "public"."txidem_partitions_horizon" WHERE consumer = $2::text), (SELECT swept_until FROM "public"."txidem_messages_horizon" WHERE consumer = ''),
+      (SELECT swept_until FROM "public"."txidem_messages_horizon" WHERE consumer = $2::text))
   ON CONFLICT (message_id, consumer) DO NOTHING
   RETURNING 1
 ),
@@ -119,7 +133,9 @@ claim AS (
   INSERT INTO "public"."txidem_partitions" AS inserted (message_id, consumer, message_time, processed_at)
   SELECT $1::text, $2::text, $4::timestamptz, statement_timestamp() FROM bounded, before
   WHERE $4::timestamptz BETWEEN statement_timestamp() - make_interval(secs => 3600) AND statement_timestamp() + make_interval(secs => 300)
-    AND $4::timestamptz > greatest('-infinity', (SELECT max(swept_until) FROM "public"."txidem_partitions_horizon" WHERE consumer IN ('', $2::text)), (SELECT max(swept_until) FROM "public"."txidem_messages_horizon" WHERE consumer IN ('', $2::text)))
+    AND $4::timestamptz > greatest('-infinity', (SELECT swept_until FROM "public"."txidem_partitions_horizon" WHERE consumer = ''),
+      (SELECT swept_until FROM "public"."txidem_partitions_horizon" WHERE consumer = $2::text), (SELECT swept_until FROM "public"."txidem_messages_horizon" WHERE consumer = ''),
+      (SELECT swept_until FROM "public"."txidem_messages_horizon" WHERE consumer = $2::text))
   ON CONFLICT (message_id, consumer, message_time) DO NOTHING
   RETURNING 1, (CASE WHEN NOT EXISTS (SELECT FROM "public"."txidem_partitions_horizon" WHERE consumer = '' AND xmax = 0)
     AND (SELECT true FROM "public"."txidem_partitions" WHERE message_id = inserted.message_id AND consumer = $2::text AND message_time = inserted.message_time)

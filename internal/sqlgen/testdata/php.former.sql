@@ -333,6 +333,82 @@ SELECT 1, own.* FROM (SELECT CASE WHEN message_id IS NULL THEN 0
       ELSE processed_at BETWEEN now() AND statement_timestamp() END THEN 3
     ELSE 2 END,
   CASE WHEN processed_at IS NULL AND (to_jsonb(record) ->> 'lease_until')::timestamptz < statement_timestamp() THEN (extract(epoch FROM (to_jsonb(record) ->> 'lease_until')::timestamptz) * 1000000)::bigint END,
+  CASE WHEN given.made < '-infinity' THEN 1 WHEN given.made > 'infinity' THEN 2 ELSE 0 END, false, CASE WHEN current_setting('synchronous_standby_names', true) <> ''
+    AND current_setting('synchronous_commit') NOT IN ('off', 'local') AND current_setting('in_hot_standby') = 'off'
+    THEN (date_part('epoch', pg_postmaster_start_time()) * 1e6)::int8 ELSE 0 END
+FROM (SELECT $3::timestamptz AS made) AS given
+LEFT JOIN "public"."txidem_messages" AS record ON message_id = $1::text AND consumer = $2::text) AS own
+UNION ALL
+SELECT 2, before.* FROM (SELECT CASE WHEN message_id IS NULL THEN 0
+    WHEN (CASE WHEN state = 'seen' THEN timestamptz '9999-12-31 00:00+00' END) IS NULL THEN 1
+    WHEN CASE WHEN txid_current_if_assigned() IS NULL OR NOT (true) THEN false
+      WHEN ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295) > 2147483647 THEN false
+      WHEN txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295)
+        < greatest(txid_snapshot_xmax(txid_current_snapshot()), txid_current_if_assigned() + 1)
+      THEN txid_status(txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295)) = 'in progress'
+      ELSE record.xmin IN (SELECT transactionid FROM pg_catalog.pg_locks WHERE pid = pg_backend_pid()) END THEN 3
+    ELSE 2 END,
+  CASE WHEN state <> 'seen' AND expires_at + 1 <= extract(epoch FROM statement_timestamp()) THEN expires_at * 1000000 END,
+  CASE WHEN given.made < '-infinity' THEN 1 WHEN given.made > 'infinity' THEN 2 ELSE 0 END, false, CASE WHEN current_setting('synchronous_standby_names', true) <> ''
+    AND current_setting('synchronous_commit') NOT IN ('off', 'local') AND current_setting('in_hot_standby') = 'off'
+    THEN (date_part('epoch', pg_postmaster_start_time()) * 1e6)::int8 ELSE 0 END
+FROM (SELECT $3::timestamptz AS made) AS given
+LEFT JOIN "public"."bq_idempotency" AS record ON message_id = $1::text AND $2::text IS NOT NULL) AS before
+) AS found (place, state, expired, clock, other, server) ORDER BY state = 0, place = 2 AND state = 3, expired IS NOT NULL, expired DESC, other DESC, place LIMIT 1;
+
+-- LookTimed.Many
+SELECT DISTINCT ON (id) id, state, expired, clock, other, server FROM (
+SELECT 1, own.* FROM (SELECT given.id, 0, NULL::bigint,
+  CASE WHEN given.made < '-infinity' THEN 1 WHEN given.made > 'infinity' THEN 2 ELSE 0 END, false, 0
+FROM unnest($1::text[], $3::timestamptz[]) AS given (id, made)
+UNION ALL
+SELECT given.id, CASE WHEN message_id IS NULL THEN 0
+    WHEN processed_at IS NULL THEN 1
+    WHEN CASE WHEN txid_current_if_assigned() IS NULL OR NOT (processed_at BETWEEN now() - interval '1 hour' AND statement_timestamp() + interval '1 hour') THEN false
+      WHEN ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295) > 2147483647 THEN false
+      WHEN txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295)
+        < greatest(txid_snapshot_xmax(txid_current_snapshot()), txid_current_if_assigned() + 1)
+      THEN txid_status(txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295)) = 'in progress'
+      ELSE processed_at BETWEEN now() AND statement_timestamp() END THEN 3
+    ELSE 2 END,
+  CASE WHEN processed_at IS NULL AND (to_jsonb(record) ->> 'lease_until')::timestamptz < statement_timestamp() THEN (extract(epoch FROM (to_jsonb(record) ->> 'lease_until')::timestamptz) * 1000000)::bigint END,
+  CASE WHEN given.made < '-infinity' THEN 1 WHEN given.made > 'infinity' THEN 2 ELSE 0 END, false, CASE WHEN current_setting('synchronous_standby_names', true) <> ''
+    AND current_setting('synchronous_commit') NOT IN ('off', 'local') AND current_setting('in_hot_standby') = 'off'
+    THEN (date_part('epoch', pg_postmaster_start_time()) * 1e6)::int8 ELSE 0 END
+FROM unnest($1::text[], $3::timestamptz[]) AS given (id, made) JOIN "public"."txidem_messages" AS record ON message_id = given.id AND consumer = $2::text) AS own
+UNION ALL
+SELECT 2, before.* FROM (SELECT given.id, 0, NULL::bigint,
+  CASE WHEN given.made < '-infinity' THEN 1 WHEN given.made > 'infinity' THEN 2 ELSE 0 END, false, 0
+FROM unnest($1::text[], $3::timestamptz[]) AS given (id, made)
+UNION ALL
+SELECT given.id, CASE WHEN message_id IS NULL THEN 0
+    WHEN (CASE WHEN state = 'seen' THEN timestamptz '9999-12-31 00:00+00' END) IS NULL THEN 1
+    WHEN CASE WHEN txid_current_if_assigned() IS NULL OR NOT (true) THEN false
+      WHEN ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295) > 2147483647 THEN false
+      WHEN txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295)
+        < greatest(txid_snapshot_xmax(txid_current_snapshot()), txid_current_if_assigned() + 1)
+      THEN txid_status(txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295)) = 'in progress'
+      ELSE record.xmin IN (SELECT transactionid FROM pg_catalog.pg_locks WHERE pid = pg_backend_pid()) END THEN 3
+    ELSE 2 END,
+  CASE WHEN state <> 'seen' AND expires_at + 1 <= extract(epoch FROM statement_timestamp()) THEN expires_at * 1000000 END,
+  CASE WHEN given.made < '-infinity' THEN 1 WHEN given.made > 'infinity' THEN 2 ELSE 0 END, false, CASE WHEN current_setting('synchronous_standby_names', true) <> ''
+    AND current_setting('synchronous_commit') NOT IN ('off', 'local') AND current_setting('in_hot_standby') = 'off'
+    THEN (date_part('epoch', pg_postmaster_start_time()) * 1e6)::int8 ELSE 0 END
+FROM unnest($1::text[], $3::timestamptz[]) AS given (id, made) JOIN "public"."bq_idempotency" AS record ON message_id = given.id AND $2::text IS NOT NULL) AS before
+) AS found (place, id, state, expired, clock, other, server) ORDER BY id, state = 0, place = 2 AND state = 3, expired IS NOT NULL, expired DESC, other DESC, place;
+
+-- LookSwept.One
+SELECT state, expired, clock, other, server FROM (
+SELECT 1, own.* FROM (SELECT CASE WHEN message_id IS NULL THEN 0
+    WHEN processed_at IS NULL THEN 1
+    WHEN CASE WHEN txid_current_if_assigned() IS NULL OR NOT (processed_at BETWEEN now() - interval '1 hour' AND statement_timestamp() + interval '1 hour') THEN false
+      WHEN ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295) > 2147483647 THEN false
+      WHEN txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295)
+        < greatest(txid_snapshot_xmax(txid_current_snapshot()), txid_current_if_assigned() + 1)
+      THEN txid_status(txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295)) = 'in progress'
+      ELSE processed_at BETWEEN now() AND statement_timestamp() END THEN 3
+    ELSE 2 END,
+  CASE WHEN processed_at IS NULL AND (to_jsonb(record) ->> 'lease_until')::timestamptz < statement_timestamp() THEN (extract(epoch FROM (to_jsonb(record) ->> 'lease_until')::timestamptz) * 1000000)::bigint END,
   CASE WHEN given.made < '-infinity' THEN 1 WHEN given.made > 'infinity' THEN 2
     WHEN given.made <= statement_timestamp() - make_interval(secs => 0) THEN coalesce(4 + nullif(CASE WHEN coalesce(has_table_privilege(to_regclass('"public"."txidem_messages_horizon"'), 'SELECT'), false) THEN 1 ELSE 0 END + CASE WHEN coalesce(has_table_privilege(to_regclass('"public"."bq_idempotency_horizon"'), 'SELECT'), false) THEN 2 ELSE 0 END, 0), 0) ELSE 0 END, false, CASE WHEN current_setting('synchronous_standby_names', true) <> ''
     AND current_setting('synchronous_commit') NOT IN ('off', 'local') AND current_setting('in_hot_standby') = 'off'
@@ -358,7 +434,7 @@ FROM (SELECT $3::timestamptz AS made) AS given
 LEFT JOIN "public"."bq_idempotency" AS record ON message_id = $1::text AND $2::text IS NOT NULL) AS before
 ) AS found (place, state, expired, clock, other, server) ORDER BY state = 0, place = 2 AND state = 3, expired IS NOT NULL, expired DESC, other DESC, place LIMIT 1;
 
--- LookTimed.Many
+-- LookSwept.Many
 SELECT DISTINCT ON (id) id, state, expired, clock, other, server FROM (
 SELECT 1, own.* FROM (SELECT given.id, 0, NULL::bigint,
   CASE WHEN given.made < '-infinity' THEN 1 WHEN given.made > 'infinity' THEN 2

@@ -222,6 +222,43 @@ SELECT CASE WHEN message_id IS NULL THEN 0
       ELSE processed_at BETWEEN now() AND statement_timestamp() END THEN 3
     ELSE 2 END,
   CASE WHEN processed_at IS NULL AND (to_jsonb(record) ->> 'lease_until')::timestamptz < statement_timestamp() THEN (extract(epoch FROM (to_jsonb(record) ->> 'lease_until')::timestamptz) * 1000000)::bigint END,
+  CASE WHEN given.made < '-infinity' THEN 1 WHEN given.made > 'infinity' THEN 2 ELSE 0 END, false, CASE WHEN current_setting('synchronous_standby_names', true) <> ''
+    AND current_setting('synchronous_commit') NOT IN ('off', 'local') AND current_setting('in_hot_standby') = 'off'
+    THEN (date_part('epoch', pg_postmaster_start_time()) * 1e6)::int8 ELSE 0 END
+FROM (SELECT $3::timestamptz AS made) AS given
+LEFT JOIN "Odd ""Schema"""."select; drop table x --" AS record ON message_id = $1::text AND consumer = $2::text;
+
+-- LookTimed.Many
+SELECT given.id, 0, NULL::bigint,
+  CASE WHEN given.made < '-infinity' THEN 1 WHEN given.made > 'infinity' THEN 2 ELSE 0 END, false, 0
+FROM unnest($1::text[], $3::timestamptz[]) AS given (id, made)
+UNION ALL
+SELECT given.id, CASE WHEN message_id IS NULL THEN 0
+    WHEN processed_at IS NULL THEN 1
+    WHEN CASE WHEN txid_current_if_assigned() IS NULL OR NOT (processed_at BETWEEN now() - interval '1 hour' AND statement_timestamp() + interval '1 hour') THEN false
+      WHEN ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295) > 2147483647 THEN false
+      WHEN txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295)
+        < greatest(txid_snapshot_xmax(txid_current_snapshot()), txid_current_if_assigned() + 1)
+      THEN txid_status(txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295)) = 'in progress'
+      ELSE processed_at BETWEEN now() AND statement_timestamp() END THEN 3
+    ELSE 2 END,
+  CASE WHEN processed_at IS NULL AND (to_jsonb(record) ->> 'lease_until')::timestamptz < statement_timestamp() THEN (extract(epoch FROM (to_jsonb(record) ->> 'lease_until')::timestamptz) * 1000000)::bigint END,
+  CASE WHEN given.made < '-infinity' THEN 1 WHEN given.made > 'infinity' THEN 2 ELSE 0 END, false, CASE WHEN current_setting('synchronous_standby_names', true) <> ''
+    AND current_setting('synchronous_commit') NOT IN ('off', 'local') AND current_setting('in_hot_standby') = 'off'
+    THEN (date_part('epoch', pg_postmaster_start_time()) * 1e6)::int8 ELSE 0 END
+FROM unnest($1::text[], $3::timestamptz[]) AS given (id, made) JOIN "Odd ""Schema"""."select; drop table x --" AS record ON message_id = given.id AND consumer = $2::text;
+
+-- LookSwept.One
+SELECT CASE WHEN message_id IS NULL THEN 0
+    WHEN processed_at IS NULL THEN 1
+    WHEN CASE WHEN txid_current_if_assigned() IS NULL OR NOT (processed_at BETWEEN now() - interval '1 hour' AND statement_timestamp() + interval '1 hour') THEN false
+      WHEN ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295) > 2147483647 THEN false
+      WHEN txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295)
+        < greatest(txid_snapshot_xmax(txid_current_snapshot()), txid_current_if_assigned() + 1)
+      THEN txid_status(txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295)) = 'in progress'
+      ELSE processed_at BETWEEN now() AND statement_timestamp() END THEN 3
+    ELSE 2 END,
+  CASE WHEN processed_at IS NULL AND (to_jsonb(record) ->> 'lease_until')::timestamptz < statement_timestamp() THEN (extract(epoch FROM (to_jsonb(record) ->> 'lease_until')::timestamptz) * 1000000)::bigint END,
   CASE WHEN given.made < '-infinity' THEN 1 WHEN given.made > 'infinity' THEN 2
     WHEN given.made <= statement_timestamp() - make_interval(secs => 0) THEN coalesce(4 + nullif(CASE WHEN coalesce(has_table_privilege(to_regclass('"Odd ""Schema"""."select; drop table x --_horizon"'), 'SELECT'), false) THEN 1 ELSE 0 END, 0), 0) ELSE 0 END, false, CASE WHEN current_setting('synchronous_standby_names', true) <> ''
     AND current_setting('synchronous_commit') NOT IN ('off', 'local') AND current_setting('in_hot_standby') = 'off'
@@ -229,7 +266,7 @@ SELECT CASE WHEN message_id IS NULL THEN 0
 FROM (SELECT $3::timestamptz AS made) AS given
 LEFT JOIN "Odd ""Schema"""."select; drop table x --" AS record ON message_id = $1::text AND consumer = $2::text;
 
--- LookTimed.Many
+-- LookSwept.Many
 SELECT given.id, 0, NULL::bigint,
   CASE WHEN given.made < '-infinity' THEN 1 WHEN given.made > 'infinity' THEN 2
     WHEN given.made <= statement_timestamp() - make_interval(secs => 0) THEN coalesce(4 + nullif(CASE WHEN coalesce(has_table_privilege(to_regclass('"Odd ""Schema"""."select; drop table x --_horizon"'), 'SELECT'), false) THEN 1 ELSE 0 END, 0), 0) ELSE 0 END, false, 0
