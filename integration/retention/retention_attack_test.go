@@ -104,6 +104,7 @@ func TestConstraintOnPlainTable(t *testing.T) {
 func TestClaimThatWaitsWhileItsRecordExpires(t *testing.T) {
 	t.Parallel()
 	w := fixture.New(t, keepAnHour, fixture.InFlightWait(10*time.Second))
+	require.NoError(t, w.Guard.Check(t.Context())) // finds the horizon table, so that the first claim reaches the INSERT
 	recorded(w, "m", 1, "1 hour 4 minutes 57 seconds")
 	var inTimeUntil time.Time
 	require.NoError(t, w.Pool.QueryRow(t.Context(),

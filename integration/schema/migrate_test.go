@@ -424,7 +424,7 @@ func TestApplySkipsOptionalStep(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, 3, report.To)
 	fixture.RequireState(t, "42501", report.Skipped)
-	require.Contains(t, report.String(), "0004_horizon")
+	require.Contains(t, report.String(), "permission denied")
 
 	_, err = migrations.Down(t.Context(), w.Pool, nil)
 	require.NoError(t, err)

@@ -56,15 +56,14 @@ const processedMicros = `(extract(epoch FROM {at}) * 1000000)::bigint`
 // or, from a savepoint, a later one, so widenedXmin counts forward from that. txid_status fails for an id in the future and
 // is only asked below the snapshot's xmax. Beyond that, {written here} tells a savepoint's row from a frozen one.
 const (
-	inProgress = `CASE WHEN txid_current_if_assigned() IS NULL OR NOT ({maybe ours}) THEN false
-      WHEN ` + xminDistance + ` > 2147483647 THEN false
-      WHEN ` + widenedXmin + `
-        < greatest(txid_snapshot_xmax(txid_current_snapshot()), txid_current_if_assigned() + 1)
-      THEN txid_status(` + widenedXmin + `) = 'in progress'
-      ELSE {written here} END`
+	inProgress = `txid_current_if_assigned() IS NOT NULL AND age(record.xmin) <= 0
+      AND {maybe ours}
+      AND coalesce(txid_status(nullif(least(` + widenedXmin + `,
+        ` + snapshotXmax + `), ` + snapshotXmax + `)) = 'in progress',
+        age(record.xmin) = 0 OR {written here})`
 
-	xminDistance = `((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295)`
-	widenedXmin  = `txid_current_if_assigned() + ` + xminDistance
+	widenedXmin  = `txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295)`
+	snapshotXmax = `txid_snapshot_xmax(txid_current_snapshot())`
 )
 
 // ownership fills in the times that a record of the running transaction can have. The hour allows for a clock that was set,

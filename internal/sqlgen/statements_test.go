@@ -45,6 +45,8 @@ func TestStatementsAreGolden(t *testing.T) {
 		"horizon.looks":  New(moving).LookSwept,
 		"former.move":    NewMove(moving, MoveOptions{Extended: true, Update: true}),
 		"former.results": NewResults(moving),
+		"former.forget":  NewForget(moving),
+		"default.forget": NewForget(Table{Schema: DefaultSchema, Name: DefaultTable}),
 		"php.former":     New(php),
 		"php.move":       NewMove(php, MoveOptions{Update: true}),
 

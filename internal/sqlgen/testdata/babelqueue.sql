@@ -182,12 +182,11 @@ FROM (SELECT count(*) AS n FROM claim) AS claimed, bounded;
 -- Look.One
 SELECT CASE WHEN message_id IS NULL THEN 0
     WHEN created_at IS NULL THEN 1
-    WHEN CASE WHEN txid_current_if_assigned() IS NULL OR NOT (created_at BETWEEN now() - interval '1 hour' AND statement_timestamp() + interval '1 hour') THEN false
-      WHEN ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295) > 2147483647 THEN false
-      WHEN txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295)
-        < greatest(txid_snapshot_xmax(txid_current_snapshot()), txid_current_if_assigned() + 1)
-      THEN txid_status(txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295)) = 'in progress'
-      ELSE created_at BETWEEN now() AND statement_timestamp() END THEN 3
+    WHEN txid_current_if_assigned() IS NOT NULL AND age(record.xmin) <= 0
+      AND created_at BETWEEN now() - interval '1 hour' AND statement_timestamp() + interval '1 hour'
+      AND coalesce(txid_status(nullif(least(txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295),
+        txid_snapshot_xmax(txid_current_snapshot())), txid_snapshot_xmax(txid_current_snapshot()))) = 'in progress',
+        age(record.xmin) = 0 OR created_at BETWEEN now() AND statement_timestamp()) THEN 3
     ELSE 2 END,
   CASE WHEN expires_at <= statement_timestamp() THEN (extract(epoch FROM created_at) * 1000000)::bigint END,
   0, false, CASE WHEN current_setting('synchronous_standby_names', true) <> ''
@@ -198,12 +197,11 @@ FROM "public"."babelqueue_idempotency" AS record WHERE message_id = $1::text AND
 -- Look.Many
 SELECT message_id, CASE WHEN message_id IS NULL THEN 0
     WHEN created_at IS NULL THEN 1
-    WHEN CASE WHEN txid_current_if_assigned() IS NULL OR NOT (created_at BETWEEN now() - interval '1 hour' AND statement_timestamp() + interval '1 hour') THEN false
-      WHEN ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295) > 2147483647 THEN false
-      WHEN txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295)
-        < greatest(txid_snapshot_xmax(txid_current_snapshot()), txid_current_if_assigned() + 1)
-      THEN txid_status(txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295)) = 'in progress'
-      ELSE created_at BETWEEN now() AND statement_timestamp() END THEN 3
+    WHEN txid_current_if_assigned() IS NOT NULL AND age(record.xmin) <= 0
+      AND created_at BETWEEN now() - interval '1 hour' AND statement_timestamp() + interval '1 hour'
+      AND coalesce(txid_status(nullif(least(txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295),
+        txid_snapshot_xmax(txid_current_snapshot())), txid_snapshot_xmax(txid_current_snapshot()))) = 'in progress',
+        age(record.xmin) = 0 OR created_at BETWEEN now() AND statement_timestamp()) THEN 3
     ELSE 2 END,
   CASE WHEN expires_at <= statement_timestamp() THEN (extract(epoch FROM created_at) * 1000000)::bigint END,
   0, false, CASE WHEN current_setting('synchronous_standby_names', true) <> ''
@@ -214,12 +212,11 @@ FROM "public"."babelqueue_idempotency" AS record WHERE message_id = ANY ($1::tex
 -- LookTimed.One
 SELECT CASE WHEN message_id IS NULL THEN 0
     WHEN created_at IS NULL THEN 1
-    WHEN CASE WHEN txid_current_if_assigned() IS NULL OR NOT (created_at BETWEEN now() - interval '1 hour' AND statement_timestamp() + interval '1 hour') THEN false
-      WHEN ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295) > 2147483647 THEN false
-      WHEN txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295)
-        < greatest(txid_snapshot_xmax(txid_current_snapshot()), txid_current_if_assigned() + 1)
-      THEN txid_status(txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295)) = 'in progress'
-      ELSE created_at BETWEEN now() AND statement_timestamp() END THEN 3
+    WHEN txid_current_if_assigned() IS NOT NULL AND age(record.xmin) <= 0
+      AND created_at BETWEEN now() - interval '1 hour' AND statement_timestamp() + interval '1 hour'
+      AND coalesce(txid_status(nullif(least(txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295),
+        txid_snapshot_xmax(txid_current_snapshot())), txid_snapshot_xmax(txid_current_snapshot()))) = 'in progress',
+        age(record.xmin) = 0 OR created_at BETWEEN now() AND statement_timestamp()) THEN 3
     ELSE 2 END,
   CASE WHEN expires_at <= statement_timestamp() THEN (extract(epoch FROM created_at) * 1000000)::bigint END,
   CASE WHEN given.made < statement_timestamp() - make_interval(secs => 2592000) THEN 1 WHEN given.made > statement_timestamp() + make_interval(secs => 300) THEN 2 ELSE 0 END, false, CASE WHEN current_setting('synchronous_standby_names', true) <> ''
@@ -235,12 +232,11 @@ FROM unnest($1::text[], $3::timestamptz[]) AS given (id, made)
 UNION ALL
 SELECT given.id, CASE WHEN message_id IS NULL THEN 0
     WHEN created_at IS NULL THEN 1
-    WHEN CASE WHEN txid_current_if_assigned() IS NULL OR NOT (created_at BETWEEN now() - interval '1 hour' AND statement_timestamp() + interval '1 hour') THEN false
-      WHEN ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295) > 2147483647 THEN false
-      WHEN txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295)
-        < greatest(txid_snapshot_xmax(txid_current_snapshot()), txid_current_if_assigned() + 1)
-      THEN txid_status(txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295)) = 'in progress'
-      ELSE created_at BETWEEN now() AND statement_timestamp() END THEN 3
+    WHEN txid_current_if_assigned() IS NOT NULL AND age(record.xmin) <= 0
+      AND created_at BETWEEN now() - interval '1 hour' AND statement_timestamp() + interval '1 hour'
+      AND coalesce(txid_status(nullif(least(txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295),
+        txid_snapshot_xmax(txid_current_snapshot())), txid_snapshot_xmax(txid_current_snapshot()))) = 'in progress',
+        age(record.xmin) = 0 OR created_at BETWEEN now() AND statement_timestamp()) THEN 3
     ELSE 2 END,
   CASE WHEN expires_at <= statement_timestamp() THEN (extract(epoch FROM created_at) * 1000000)::bigint END,
   CASE WHEN given.made < statement_timestamp() - make_interval(secs => 2592000) THEN 1 WHEN given.made > statement_timestamp() + make_interval(secs => 300) THEN 2 ELSE 0 END, false, CASE WHEN current_setting('synchronous_standby_names', true) <> ''
@@ -251,12 +247,11 @@ FROM unnest($1::text[], $3::timestamptz[]) AS given (id, made) JOIN "public"."ba
 -- LookSwept.One
 SELECT CASE WHEN message_id IS NULL THEN 0
     WHEN created_at IS NULL THEN 1
-    WHEN CASE WHEN txid_current_if_assigned() IS NULL OR NOT (created_at BETWEEN now() - interval '1 hour' AND statement_timestamp() + interval '1 hour') THEN false
-      WHEN ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295) > 2147483647 THEN false
-      WHEN txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295)
-        < greatest(txid_snapshot_xmax(txid_current_snapshot()), txid_current_if_assigned() + 1)
-      THEN txid_status(txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295)) = 'in progress'
-      ELSE created_at BETWEEN now() AND statement_timestamp() END THEN 3
+    WHEN txid_current_if_assigned() IS NOT NULL AND age(record.xmin) <= 0
+      AND created_at BETWEEN now() - interval '1 hour' AND statement_timestamp() + interval '1 hour'
+      AND coalesce(txid_status(nullif(least(txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295),
+        txid_snapshot_xmax(txid_current_snapshot())), txid_snapshot_xmax(txid_current_snapshot()))) = 'in progress',
+        age(record.xmin) = 0 OR created_at BETWEEN now() AND statement_timestamp()) THEN 3
     ELSE 2 END,
   CASE WHEN expires_at <= statement_timestamp() THEN (extract(epoch FROM created_at) * 1000000)::bigint END,
   CASE WHEN given.made < statement_timestamp() - make_interval(secs => 2592000) THEN 1 WHEN given.made > statement_timestamp() + make_interval(secs => 300) THEN 2
@@ -274,12 +269,11 @@ FROM unnest($1::text[], $3::timestamptz[]) AS given (id, made)
 UNION ALL
 SELECT given.id, CASE WHEN message_id IS NULL THEN 0
     WHEN created_at IS NULL THEN 1
-    WHEN CASE WHEN txid_current_if_assigned() IS NULL OR NOT (created_at BETWEEN now() - interval '1 hour' AND statement_timestamp() + interval '1 hour') THEN false
-      WHEN ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295) > 2147483647 THEN false
-      WHEN txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295)
-        < greatest(txid_snapshot_xmax(txid_current_snapshot()), txid_current_if_assigned() + 1)
-      THEN txid_status(txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295)) = 'in progress'
-      ELSE created_at BETWEEN now() AND statement_timestamp() END THEN 3
+    WHEN txid_current_if_assigned() IS NOT NULL AND age(record.xmin) <= 0
+      AND created_at BETWEEN now() - interval '1 hour' AND statement_timestamp() + interval '1 hour'
+      AND coalesce(txid_status(nullif(least(txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295),
+        txid_snapshot_xmax(txid_current_snapshot())), txid_snapshot_xmax(txid_current_snapshot()))) = 'in progress',
+        age(record.xmin) = 0 OR created_at BETWEEN now() AND statement_timestamp()) THEN 3
     ELSE 2 END,
   CASE WHEN expires_at <= statement_timestamp() THEN (extract(epoch FROM created_at) * 1000000)::bigint END,
   CASE WHEN given.made < statement_timestamp() - make_interval(secs => 2592000) THEN 1 WHEN given.made > statement_timestamp() + make_interval(secs => 300) THEN 2

@@ -208,12 +208,11 @@ FROM (SELECT count(*) AS n FROM claim) AS claimed, bounded;
 -- Look.One
 SELECT CASE WHEN message_id IS NULL THEN 0
     WHEN processed_at IS NULL THEN 1
-    WHEN CASE WHEN txid_current_if_assigned() IS NULL OR NOT (processed_at BETWEEN now() - interval '1 hour' AND statement_timestamp() + interval '1 hour') THEN false
-      WHEN ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295) > 2147483647 THEN false
-      WHEN txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295)
-        < greatest(txid_snapshot_xmax(txid_current_snapshot()), txid_current_if_assigned() + 1)
-      THEN txid_status(txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295)) = 'in progress'
-      ELSE true END THEN 3
+    WHEN txid_current_if_assigned() IS NOT NULL AND age(record.xmin) <= 0
+      AND processed_at BETWEEN now() - interval '1 hour' AND statement_timestamp() + interval '1 hour'
+      AND coalesce(txid_status(nullif(least(txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295),
+        txid_snapshot_xmax(txid_current_snapshot())), txid_snapshot_xmax(txid_current_snapshot()))) = 'in progress',
+        age(record.xmin) = 0 OR true) THEN 3
     ELSE 2 END,
   CASE WHEN processed_at IS NULL AND lease_until < statement_timestamp() THEN (extract(epoch FROM lease_until) * 1000000)::bigint
     WHEN isfinite(processed_at) AND processed_at < statement_timestamp() - make_interval(secs => 2592000) THEN (extract(epoch FROM processed_at) * 1000000)::bigint END,
@@ -225,12 +224,11 @@ FROM "public"."txidem_messages" AS record WHERE message_id = $1::text AND consum
 -- Look.Many
 SELECT message_id, CASE WHEN message_id IS NULL THEN 0
     WHEN processed_at IS NULL THEN 1
-    WHEN CASE WHEN txid_current_if_assigned() IS NULL OR NOT (processed_at BETWEEN now() - interval '1 hour' AND statement_timestamp() + interval '1 hour') THEN false
-      WHEN ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295) > 2147483647 THEN false
-      WHEN txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295)
-        < greatest(txid_snapshot_xmax(txid_current_snapshot()), txid_current_if_assigned() + 1)
-      THEN txid_status(txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295)) = 'in progress'
-      ELSE true END THEN 3
+    WHEN txid_current_if_assigned() IS NOT NULL AND age(record.xmin) <= 0
+      AND processed_at BETWEEN now() - interval '1 hour' AND statement_timestamp() + interval '1 hour'
+      AND coalesce(txid_status(nullif(least(txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295),
+        txid_snapshot_xmax(txid_current_snapshot())), txid_snapshot_xmax(txid_current_snapshot()))) = 'in progress',
+        age(record.xmin) = 0 OR true) THEN 3
     ELSE 2 END,
   CASE WHEN processed_at IS NULL AND lease_until < statement_timestamp() THEN (extract(epoch FROM lease_until) * 1000000)::bigint
     WHEN isfinite(processed_at) AND processed_at < statement_timestamp() - make_interval(secs => 2592000) THEN (extract(epoch FROM processed_at) * 1000000)::bigint END,
@@ -242,12 +240,11 @@ FROM "public"."txidem_messages" AS record WHERE message_id = ANY ($1::text[]) AN
 -- LookTimed.One
 SELECT CASE WHEN message_id IS NULL THEN 0
     WHEN processed_at IS NULL THEN 1
-    WHEN CASE WHEN txid_current_if_assigned() IS NULL OR NOT (processed_at BETWEEN now() - interval '1 hour' AND statement_timestamp() + interval '1 hour') THEN false
-      WHEN ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295) > 2147483647 THEN false
-      WHEN txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295)
-        < greatest(txid_snapshot_xmax(txid_current_snapshot()), txid_current_if_assigned() + 1)
-      THEN txid_status(txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295)) = 'in progress'
-      ELSE true END THEN 3
+    WHEN txid_current_if_assigned() IS NOT NULL AND age(record.xmin) <= 0
+      AND processed_at BETWEEN now() - interval '1 hour' AND statement_timestamp() + interval '1 hour'
+      AND coalesce(txid_status(nullif(least(txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295),
+        txid_snapshot_xmax(txid_current_snapshot())), txid_snapshot_xmax(txid_current_snapshot()))) = 'in progress',
+        age(record.xmin) = 0 OR true) THEN 3
     ELSE 2 END,
   CASE WHEN processed_at IS NULL AND lease_until < statement_timestamp() THEN (extract(epoch FROM lease_until) * 1000000)::bigint
     WHEN isfinite(processed_at) AND processed_at < statement_timestamp() - make_interval(secs => 2592000) THEN (extract(epoch FROM processed_at) * 1000000)::bigint END,
@@ -264,12 +261,11 @@ FROM unnest($1::text[], $3::timestamptz[]) AS given (id, made)
 UNION ALL
 SELECT given.id, CASE WHEN message_id IS NULL THEN 0
     WHEN processed_at IS NULL THEN 1
-    WHEN CASE WHEN txid_current_if_assigned() IS NULL OR NOT (processed_at BETWEEN now() - interval '1 hour' AND statement_timestamp() + interval '1 hour') THEN false
-      WHEN ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295) > 2147483647 THEN false
-      WHEN txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295)
-        < greatest(txid_snapshot_xmax(txid_current_snapshot()), txid_current_if_assigned() + 1)
-      THEN txid_status(txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295)) = 'in progress'
-      ELSE true END THEN 3
+    WHEN txid_current_if_assigned() IS NOT NULL AND age(record.xmin) <= 0
+      AND processed_at BETWEEN now() - interval '1 hour' AND statement_timestamp() + interval '1 hour'
+      AND coalesce(txid_status(nullif(least(txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295),
+        txid_snapshot_xmax(txid_current_snapshot())), txid_snapshot_xmax(txid_current_snapshot()))) = 'in progress',
+        age(record.xmin) = 0 OR true) THEN 3
     ELSE 2 END,
   CASE WHEN processed_at IS NULL AND lease_until < statement_timestamp() THEN (extract(epoch FROM lease_until) * 1000000)::bigint
     WHEN isfinite(processed_at) AND processed_at < statement_timestamp() - make_interval(secs => 2592000) THEN (extract(epoch FROM processed_at) * 1000000)::bigint END,
@@ -281,12 +277,11 @@ FROM unnest($1::text[], $3::timestamptz[]) AS given (id, made) JOIN "public"."tx
 -- LookSwept.One
 SELECT CASE WHEN message_id IS NULL THEN 0
     WHEN processed_at IS NULL THEN 1
-    WHEN CASE WHEN txid_current_if_assigned() IS NULL OR NOT (processed_at BETWEEN now() - interval '1 hour' AND statement_timestamp() + interval '1 hour') THEN false
-      WHEN ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295) > 2147483647 THEN false
-      WHEN txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295)
-        < greatest(txid_snapshot_xmax(txid_current_snapshot()), txid_current_if_assigned() + 1)
-      THEN txid_status(txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295)) = 'in progress'
-      ELSE true END THEN 3
+    WHEN txid_current_if_assigned() IS NOT NULL AND age(record.xmin) <= 0
+      AND processed_at BETWEEN now() - interval '1 hour' AND statement_timestamp() + interval '1 hour'
+      AND coalesce(txid_status(nullif(least(txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295),
+        txid_snapshot_xmax(txid_current_snapshot())), txid_snapshot_xmax(txid_current_snapshot()))) = 'in progress',
+        age(record.xmin) = 0 OR true) THEN 3
     ELSE 2 END,
   CASE WHEN processed_at IS NULL AND lease_until < statement_timestamp() THEN (extract(epoch FROM lease_until) * 1000000)::bigint
     WHEN isfinite(processed_at) AND processed_at < statement_timestamp() - make_interval(secs => 2592000) THEN (extract(epoch FROM processed_at) * 1000000)::bigint END,
@@ -303,12 +298,11 @@ FROM unnest($1::text[], $3::timestamptz[]) AS given (id, made)
 UNION ALL
 SELECT given.id, CASE WHEN message_id IS NULL THEN 0
     WHEN processed_at IS NULL THEN 1
-    WHEN CASE WHEN txid_current_if_assigned() IS NULL OR NOT (processed_at BETWEEN now() - interval '1 hour' AND statement_timestamp() + interval '1 hour') THEN false
-      WHEN ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295) > 2147483647 THEN false
-      WHEN txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295)
-        < greatest(txid_snapshot_xmax(txid_current_snapshot()), txid_current_if_assigned() + 1)
-      THEN txid_status(txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295)) = 'in progress'
-      ELSE true END THEN 3
+    WHEN txid_current_if_assigned() IS NOT NULL AND age(record.xmin) <= 0
+      AND processed_at BETWEEN now() - interval '1 hour' AND statement_timestamp() + interval '1 hour'
+      AND coalesce(txid_status(nullif(least(txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295),
+        txid_snapshot_xmax(txid_current_snapshot())), txid_snapshot_xmax(txid_current_snapshot()))) = 'in progress',
+        age(record.xmin) = 0 OR true) THEN 3
     ELSE 2 END,
   CASE WHEN processed_at IS NULL AND lease_until < statement_timestamp() THEN (extract(epoch FROM lease_until) * 1000000)::bigint
     WHEN isfinite(processed_at) AND processed_at < statement_timestamp() - make_interval(secs => 2592000) THEN (extract(epoch FROM processed_at) * 1000000)::bigint END,

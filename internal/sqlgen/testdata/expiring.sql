@@ -182,12 +182,11 @@ FROM (SELECT count(*) AS n FROM claim) AS claimed, bounded;
 -- Look.One
 SELECT CASE WHEN message_id IS NULL THEN 0
     WHEN processed_at IS NULL THEN 1
-    WHEN CASE WHEN txid_current_if_assigned() IS NULL OR NOT (processed_at BETWEEN now() - interval '1 hour' AND statement_timestamp() + interval '1 hour') THEN false
-      WHEN ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295) > 2147483647 THEN false
-      WHEN txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295)
-        < greatest(txid_snapshot_xmax(txid_current_snapshot()), txid_current_if_assigned() + 1)
-      THEN txid_status(txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295)) = 'in progress'
-      ELSE processed_at BETWEEN now() AND statement_timestamp() END THEN 3
+    WHEN txid_current_if_assigned() IS NOT NULL AND age(record.xmin) <= 0
+      AND processed_at BETWEEN now() - interval '1 hour' AND statement_timestamp() + interval '1 hour'
+      AND coalesce(txid_status(nullif(least(txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295),
+        txid_snapshot_xmax(txid_current_snapshot())), txid_snapshot_xmax(txid_current_snapshot()))) = 'in progress',
+        age(record.xmin) = 0 OR processed_at BETWEEN now() AND statement_timestamp()) THEN 3
     ELSE 2 END,
   CASE WHEN processed_at IS NULL AND (to_jsonb(record) ->> 'lease_until')::timestamptz < statement_timestamp() THEN (extract(epoch FROM (to_jsonb(record) ->> 'lease_until')::timestamptz) * 1000000)::bigint
     WHEN isfinite(processed_at) AND processed_at < statement_timestamp() - make_interval(secs => 2592000) THEN (extract(epoch FROM processed_at) * 1000000)::bigint END,
@@ -199,12 +198,11 @@ FROM "public"."txidem_messages" AS record WHERE message_id = $1::text AND consum
 -- Look.Many
 SELECT message_id, CASE WHEN message_id IS NULL THEN 0
     WHEN processed_at IS NULL THEN 1
-    WHEN CASE WHEN txid_current_if_assigned() IS NULL OR NOT (processed_at BETWEEN now() - interval '1 hour' AND statement_timestamp() + interval '1 hour') THEN false
-      WHEN ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295) > 2147483647 THEN false
-      WHEN txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295)
-        < greatest(txid_snapshot_xmax(txid_current_snapshot()), txid_current_if_assigned() + 1)
-      THEN txid_status(txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295)) = 'in progress'
-      ELSE processed_at BETWEEN now() AND statement_timestamp() END THEN 3
+    WHEN txid_current_if_assigned() IS NOT NULL AND age(record.xmin) <= 0
+      AND processed_at BETWEEN now() - interval '1 hour' AND statement_timestamp() + interval '1 hour'
+      AND coalesce(txid_status(nullif(least(txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295),
+        txid_snapshot_xmax(txid_current_snapshot())), txid_snapshot_xmax(txid_current_snapshot()))) = 'in progress',
+        age(record.xmin) = 0 OR processed_at BETWEEN now() AND statement_timestamp()) THEN 3
     ELSE 2 END,
   CASE WHEN processed_at IS NULL AND (to_jsonb(record) ->> 'lease_until')::timestamptz < statement_timestamp() THEN (extract(epoch FROM (to_jsonb(record) ->> 'lease_until')::timestamptz) * 1000000)::bigint
     WHEN isfinite(processed_at) AND processed_at < statement_timestamp() - make_interval(secs => 2592000) THEN (extract(epoch FROM processed_at) * 1000000)::bigint END,
@@ -216,12 +214,11 @@ FROM "public"."txidem_messages" AS record WHERE message_id = ANY ($1::text[]) AN
 -- LookTimed.One
 SELECT CASE WHEN message_id IS NULL THEN 0
     WHEN processed_at IS NULL THEN 1
-    WHEN CASE WHEN txid_current_if_assigned() IS NULL OR NOT (processed_at BETWEEN now() - interval '1 hour' AND statement_timestamp() + interval '1 hour') THEN false
-      WHEN ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295) > 2147483647 THEN false
-      WHEN txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295)
-        < greatest(txid_snapshot_xmax(txid_current_snapshot()), txid_current_if_assigned() + 1)
-      THEN txid_status(txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295)) = 'in progress'
-      ELSE processed_at BETWEEN now() AND statement_timestamp() END THEN 3
+    WHEN txid_current_if_assigned() IS NOT NULL AND age(record.xmin) <= 0
+      AND processed_at BETWEEN now() - interval '1 hour' AND statement_timestamp() + interval '1 hour'
+      AND coalesce(txid_status(nullif(least(txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295),
+        txid_snapshot_xmax(txid_current_snapshot())), txid_snapshot_xmax(txid_current_snapshot()))) = 'in progress',
+        age(record.xmin) = 0 OR processed_at BETWEEN now() AND statement_timestamp()) THEN 3
     ELSE 2 END,
   CASE WHEN processed_at IS NULL AND (to_jsonb(record) ->> 'lease_until')::timestamptz < statement_timestamp() THEN (extract(epoch FROM (to_jsonb(record) ->> 'lease_until')::timestamptz) * 1000000)::bigint
     WHEN isfinite(processed_at) AND processed_at < statement_timestamp() - make_interval(secs => 2592000) THEN (extract(epoch FROM processed_at) * 1000000)::bigint END,
@@ -238,12 +235,11 @@ FROM unnest($1::text[], $3::timestamptz[]) AS given (id, made)
 UNION ALL
 SELECT given.id, CASE WHEN message_id IS NULL THEN 0
     WHEN processed_at IS NULL THEN 1
-    WHEN CASE WHEN txid_current_if_assigned() IS NULL OR NOT (processed_at BETWEEN now() - interval '1 hour' AND statement_timestamp() + interval '1 hour') THEN false
-      WHEN ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295) > 2147483647 THEN false
-      WHEN txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295)
-        < greatest(txid_snapshot_xmax(txid_current_snapshot()), txid_current_if_assigned() + 1)
-      THEN txid_status(txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295)) = 'in progress'
-      ELSE processed_at BETWEEN now() AND statement_timestamp() END THEN 3
+    WHEN txid_current_if_assigned() IS NOT NULL AND age(record.xmin) <= 0
+      AND processed_at BETWEEN now() - interval '1 hour' AND statement_timestamp() + interval '1 hour'
+      AND coalesce(txid_status(nullif(least(txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295),
+        txid_snapshot_xmax(txid_current_snapshot())), txid_snapshot_xmax(txid_current_snapshot()))) = 'in progress',
+        age(record.xmin) = 0 OR processed_at BETWEEN now() AND statement_timestamp()) THEN 3
     ELSE 2 END,
   CASE WHEN processed_at IS NULL AND (to_jsonb(record) ->> 'lease_until')::timestamptz < statement_timestamp() THEN (extract(epoch FROM (to_jsonb(record) ->> 'lease_until')::timestamptz) * 1000000)::bigint
     WHEN isfinite(processed_at) AND processed_at < statement_timestamp() - make_interval(secs => 2592000) THEN (extract(epoch FROM processed_at) * 1000000)::bigint END,
@@ -255,12 +251,11 @@ FROM unnest($1::text[], $3::timestamptz[]) AS given (id, made) JOIN "public"."tx
 -- LookSwept.One
 SELECT CASE WHEN message_id IS NULL THEN 0
     WHEN processed_at IS NULL THEN 1
-    WHEN CASE WHEN txid_current_if_assigned() IS NULL OR NOT (processed_at BETWEEN now() - interval '1 hour' AND statement_timestamp() + interval '1 hour') THEN false
-      WHEN ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295) > 2147483647 THEN false
-      WHEN txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295)
-        < greatest(txid_snapshot_xmax(txid_current_snapshot()), txid_current_if_assigned() + 1)
-      THEN txid_status(txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295)) = 'in progress'
-      ELSE processed_at BETWEEN now() AND statement_timestamp() END THEN 3
+    WHEN txid_current_if_assigned() IS NOT NULL AND age(record.xmin) <= 0
+      AND processed_at BETWEEN now() - interval '1 hour' AND statement_timestamp() + interval '1 hour'
+      AND coalesce(txid_status(nullif(least(txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295),
+        txid_snapshot_xmax(txid_current_snapshot())), txid_snapshot_xmax(txid_current_snapshot()))) = 'in progress',
+        age(record.xmin) = 0 OR processed_at BETWEEN now() AND statement_timestamp()) THEN 3
     ELSE 2 END,
   CASE WHEN processed_at IS NULL AND (to_jsonb(record) ->> 'lease_until')::timestamptz < statement_timestamp() THEN (extract(epoch FROM (to_jsonb(record) ->> 'lease_until')::timestamptz) * 1000000)::bigint
     WHEN isfinite(processed_at) AND processed_at < statement_timestamp() - make_interval(secs => 2592000) THEN (extract(epoch FROM processed_at) * 1000000)::bigint END,
@@ -279,12 +274,11 @@ FROM unnest($1::text[], $3::timestamptz[]) AS given (id, made)
 UNION ALL
 SELECT given.id, CASE WHEN message_id IS NULL THEN 0
     WHEN processed_at IS NULL THEN 1
-    WHEN CASE WHEN txid_current_if_assigned() IS NULL OR NOT (processed_at BETWEEN now() - interval '1 hour' AND statement_timestamp() + interval '1 hour') THEN false
-      WHEN ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295) > 2147483647 THEN false
-      WHEN txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295)
-        < greatest(txid_snapshot_xmax(txid_current_snapshot()), txid_current_if_assigned() + 1)
-      THEN txid_status(txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295)) = 'in progress'
-      ELSE processed_at BETWEEN now() AND statement_timestamp() END THEN 3
+    WHEN txid_current_if_assigned() IS NOT NULL AND age(record.xmin) <= 0
+      AND processed_at BETWEEN now() - interval '1 hour' AND statement_timestamp() + interval '1 hour'
+      AND coalesce(txid_status(nullif(least(txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295),
+        txid_snapshot_xmax(txid_current_snapshot())), txid_snapshot_xmax(txid_current_snapshot()))) = 'in progress',
+        age(record.xmin) = 0 OR processed_at BETWEEN now() AND statement_timestamp()) THEN 3
     ELSE 2 END,
   CASE WHEN processed_at IS NULL AND (to_jsonb(record) ->> 'lease_until')::timestamptz < statement_timestamp() THEN (extract(epoch FROM (to_jsonb(record) ->> 'lease_until')::timestamptz) * 1000000)::bigint
     WHEN isfinite(processed_at) AND processed_at < statement_timestamp() - make_interval(secs => 2592000) THEN (extract(epoch FROM processed_at) * 1000000)::bigint END,

@@ -236,12 +236,11 @@ before AS (
   DELETE FROM "public"."bq_idempotency" AS record USING bounded
   WHERE message_id = $1::text AND $2::text IS NOT NULL AND CASE WHEN ((CASE WHEN state = 'seen' THEN timestamptz '9999-12-31 00:00+00' ELSE to_timestamp(expires_at) END) = $4::timestamptz OR (CASE WHEN state = 'seen' THEN timestamptz '9999-12-31 00:00+00' ELSE to_timestamp(expires_at) END) < $4::timestamptz AND NOT $5::boolean)
       OR (CASE WHEN state = 'seen' THEN timestamptz '9999-12-31 00:00+00' END) IS NOT NULL AND $5::boolean THEN true
-    ELSE CASE WHEN txid_current_if_assigned() IS NULL OR NOT (true) THEN false
-      WHEN ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295) > 2147483647 THEN false
-      WHEN txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295)
-        < greatest(txid_snapshot_xmax(txid_current_snapshot()), txid_current_if_assigned() + 1)
-      THEN txid_status(txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295)) = 'in progress'
-      ELSE record.xmin IN (SELECT transactionid FROM pg_catalog.pg_locks WHERE pid = pg_backend_pid()) END END
+    ELSE txid_current_if_assigned() IS NOT NULL AND age(record.xmin) <= 0
+      AND true
+      AND coalesce(txid_status(nullif(least(txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295),
+        txid_snapshot_xmax(txid_current_snapshot())), txid_snapshot_xmax(txid_current_snapshot()))) = 'in progress',
+        age(record.xmin) = 0 OR record.xmin IN (SELECT transactionid FROM pg_catalog.pg_locks WHERE pid = pg_backend_pid())) END
   RETURNING 1
 ),
 claim AS (
@@ -259,12 +258,11 @@ FROM (SELECT count(*) AS n FROM claim) AS claimed, bounded;
 SELECT state, expired, clock, other, server FROM (
 SELECT 1, own.* FROM (SELECT CASE WHEN message_id IS NULL THEN 0
     WHEN processed_at IS NULL THEN 1
-    WHEN CASE WHEN txid_current_if_assigned() IS NULL OR NOT (processed_at BETWEEN now() - interval '1 hour' AND statement_timestamp() + interval '1 hour') THEN false
-      WHEN ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295) > 2147483647 THEN false
-      WHEN txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295)
-        < greatest(txid_snapshot_xmax(txid_current_snapshot()), txid_current_if_assigned() + 1)
-      THEN txid_status(txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295)) = 'in progress'
-      ELSE processed_at BETWEEN now() AND statement_timestamp() END THEN 3
+    WHEN txid_current_if_assigned() IS NOT NULL AND age(record.xmin) <= 0
+      AND processed_at BETWEEN now() - interval '1 hour' AND statement_timestamp() + interval '1 hour'
+      AND coalesce(txid_status(nullif(least(txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295),
+        txid_snapshot_xmax(txid_current_snapshot())), txid_snapshot_xmax(txid_current_snapshot()))) = 'in progress',
+        age(record.xmin) = 0 OR processed_at BETWEEN now() AND statement_timestamp()) THEN 3
     ELSE 2 END,
   CASE WHEN processed_at IS NULL AND (to_jsonb(record) ->> 'lease_until')::timestamptz < statement_timestamp() THEN (extract(epoch FROM (to_jsonb(record) ->> 'lease_until')::timestamptz) * 1000000)::bigint END,
   0, false, CASE WHEN current_setting('synchronous_standby_names', true) <> ''
@@ -274,12 +272,11 @@ FROM "public"."txidem_messages" AS record WHERE message_id = $1::text AND consum
 UNION ALL
 SELECT 2, before.* FROM (SELECT CASE WHEN message_id IS NULL THEN 0
     WHEN (CASE WHEN state = 'seen' THEN timestamptz '9999-12-31 00:00+00' END) IS NULL THEN 1
-    WHEN CASE WHEN txid_current_if_assigned() IS NULL OR NOT (true) THEN false
-      WHEN ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295) > 2147483647 THEN false
-      WHEN txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295)
-        < greatest(txid_snapshot_xmax(txid_current_snapshot()), txid_current_if_assigned() + 1)
-      THEN txid_status(txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295)) = 'in progress'
-      ELSE record.xmin IN (SELECT transactionid FROM pg_catalog.pg_locks WHERE pid = pg_backend_pid()) END THEN 3
+    WHEN txid_current_if_assigned() IS NOT NULL AND age(record.xmin) <= 0
+      AND true
+      AND coalesce(txid_status(nullif(least(txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295),
+        txid_snapshot_xmax(txid_current_snapshot())), txid_snapshot_xmax(txid_current_snapshot()))) = 'in progress',
+        age(record.xmin) = 0 OR record.xmin IN (SELECT transactionid FROM pg_catalog.pg_locks WHERE pid = pg_backend_pid())) THEN 3
     ELSE 2 END,
   CASE WHEN state <> 'seen' AND expires_at + 1 <= extract(epoch FROM statement_timestamp()) THEN expires_at * 1000000 END,
   0, false, CASE WHEN current_setting('synchronous_standby_names', true) <> ''
@@ -292,12 +289,11 @@ FROM "public"."bq_idempotency" AS record WHERE message_id = $1::text AND $2::tex
 SELECT DISTINCT ON (id) id, state, expired, clock, other, server FROM (
 SELECT 1, own.* FROM (SELECT message_id, CASE WHEN message_id IS NULL THEN 0
     WHEN processed_at IS NULL THEN 1
-    WHEN CASE WHEN txid_current_if_assigned() IS NULL OR NOT (processed_at BETWEEN now() - interval '1 hour' AND statement_timestamp() + interval '1 hour') THEN false
-      WHEN ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295) > 2147483647 THEN false
-      WHEN txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295)
-        < greatest(txid_snapshot_xmax(txid_current_snapshot()), txid_current_if_assigned() + 1)
-      THEN txid_status(txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295)) = 'in progress'
-      ELSE processed_at BETWEEN now() AND statement_timestamp() END THEN 3
+    WHEN txid_current_if_assigned() IS NOT NULL AND age(record.xmin) <= 0
+      AND processed_at BETWEEN now() - interval '1 hour' AND statement_timestamp() + interval '1 hour'
+      AND coalesce(txid_status(nullif(least(txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295),
+        txid_snapshot_xmax(txid_current_snapshot())), txid_snapshot_xmax(txid_current_snapshot()))) = 'in progress',
+        age(record.xmin) = 0 OR processed_at BETWEEN now() AND statement_timestamp()) THEN 3
     ELSE 2 END,
   CASE WHEN processed_at IS NULL AND (to_jsonb(record) ->> 'lease_until')::timestamptz < statement_timestamp() THEN (extract(epoch FROM (to_jsonb(record) ->> 'lease_until')::timestamptz) * 1000000)::bigint END,
   0, false, CASE WHEN current_setting('synchronous_standby_names', true) <> ''
@@ -307,12 +303,11 @@ FROM "public"."txidem_messages" AS record WHERE message_id = ANY ($1::text[]) AN
 UNION ALL
 SELECT 2, before.* FROM (SELECT message_id, CASE WHEN message_id IS NULL THEN 0
     WHEN (CASE WHEN state = 'seen' THEN timestamptz '9999-12-31 00:00+00' END) IS NULL THEN 1
-    WHEN CASE WHEN txid_current_if_assigned() IS NULL OR NOT (true) THEN false
-      WHEN ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295) > 2147483647 THEN false
-      WHEN txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295)
-        < greatest(txid_snapshot_xmax(txid_current_snapshot()), txid_current_if_assigned() + 1)
-      THEN txid_status(txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295)) = 'in progress'
-      ELSE record.xmin IN (SELECT transactionid FROM pg_catalog.pg_locks WHERE pid = pg_backend_pid()) END THEN 3
+    WHEN txid_current_if_assigned() IS NOT NULL AND age(record.xmin) <= 0
+      AND true
+      AND coalesce(txid_status(nullif(least(txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295),
+        txid_snapshot_xmax(txid_current_snapshot())), txid_snapshot_xmax(txid_current_snapshot()))) = 'in progress',
+        age(record.xmin) = 0 OR record.xmin IN (SELECT transactionid FROM pg_catalog.pg_locks WHERE pid = pg_backend_pid())) THEN 3
     ELSE 2 END,
   CASE WHEN state <> 'seen' AND expires_at + 1 <= extract(epoch FROM statement_timestamp()) THEN expires_at * 1000000 END,
   0, false, CASE WHEN current_setting('synchronous_standby_names', true) <> ''
@@ -325,12 +320,11 @@ FROM "public"."bq_idempotency" AS record WHERE message_id = ANY ($1::text[]) AND
 SELECT state, expired, clock, other, server FROM (
 SELECT 1, own.* FROM (SELECT CASE WHEN message_id IS NULL THEN 0
     WHEN processed_at IS NULL THEN 1
-    WHEN CASE WHEN txid_current_if_assigned() IS NULL OR NOT (processed_at BETWEEN now() - interval '1 hour' AND statement_timestamp() + interval '1 hour') THEN false
-      WHEN ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295) > 2147483647 THEN false
-      WHEN txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295)
-        < greatest(txid_snapshot_xmax(txid_current_snapshot()), txid_current_if_assigned() + 1)
-      THEN txid_status(txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295)) = 'in progress'
-      ELSE processed_at BETWEEN now() AND statement_timestamp() END THEN 3
+    WHEN txid_current_if_assigned() IS NOT NULL AND age(record.xmin) <= 0
+      AND processed_at BETWEEN now() - interval '1 hour' AND statement_timestamp() + interval '1 hour'
+      AND coalesce(txid_status(nullif(least(txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295),
+        txid_snapshot_xmax(txid_current_snapshot())), txid_snapshot_xmax(txid_current_snapshot()))) = 'in progress',
+        age(record.xmin) = 0 OR processed_at BETWEEN now() AND statement_timestamp()) THEN 3
     ELSE 2 END,
   CASE WHEN processed_at IS NULL AND (to_jsonb(record) ->> 'lease_until')::timestamptz < statement_timestamp() THEN (extract(epoch FROM (to_jsonb(record) ->> 'lease_until')::timestamptz) * 1000000)::bigint END,
   CASE WHEN given.made < '-infinity' THEN 1 WHEN given.made > 'infinity' THEN 2 ELSE 0 END, false, CASE WHEN current_setting('synchronous_standby_names', true) <> ''
@@ -341,12 +335,11 @@ LEFT JOIN "public"."txidem_messages" AS record ON message_id = $1::text AND cons
 UNION ALL
 SELECT 2, before.* FROM (SELECT CASE WHEN message_id IS NULL THEN 0
     WHEN (CASE WHEN state = 'seen' THEN timestamptz '9999-12-31 00:00+00' END) IS NULL THEN 1
-    WHEN CASE WHEN txid_current_if_assigned() IS NULL OR NOT (true) THEN false
-      WHEN ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295) > 2147483647 THEN false
-      WHEN txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295)
-        < greatest(txid_snapshot_xmax(txid_current_snapshot()), txid_current_if_assigned() + 1)
-      THEN txid_status(txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295)) = 'in progress'
-      ELSE record.xmin IN (SELECT transactionid FROM pg_catalog.pg_locks WHERE pid = pg_backend_pid()) END THEN 3
+    WHEN txid_current_if_assigned() IS NOT NULL AND age(record.xmin) <= 0
+      AND true
+      AND coalesce(txid_status(nullif(least(txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295),
+        txid_snapshot_xmax(txid_current_snapshot())), txid_snapshot_xmax(txid_current_snapshot()))) = 'in progress',
+        age(record.xmin) = 0 OR record.xmin IN (SELECT transactionid FROM pg_catalog.pg_locks WHERE pid = pg_backend_pid())) THEN 3
     ELSE 2 END,
   CASE WHEN state <> 'seen' AND expires_at + 1 <= extract(epoch FROM statement_timestamp()) THEN expires_at * 1000000 END,
   CASE WHEN given.made < '-infinity' THEN 1 WHEN given.made > 'infinity' THEN 2 ELSE 0 END, false, CASE WHEN current_setting('synchronous_standby_names', true) <> ''
@@ -364,12 +357,11 @@ FROM unnest($1::text[], $3::timestamptz[]) AS given (id, made)
 UNION ALL
 SELECT given.id, CASE WHEN message_id IS NULL THEN 0
     WHEN processed_at IS NULL THEN 1
-    WHEN CASE WHEN txid_current_if_assigned() IS NULL OR NOT (processed_at BETWEEN now() - interval '1 hour' AND statement_timestamp() + interval '1 hour') THEN false
-      WHEN ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295) > 2147483647 THEN false
-      WHEN txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295)
-        < greatest(txid_snapshot_xmax(txid_current_snapshot()), txid_current_if_assigned() + 1)
-      THEN txid_status(txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295)) = 'in progress'
-      ELSE processed_at BETWEEN now() AND statement_timestamp() END THEN 3
+    WHEN txid_current_if_assigned() IS NOT NULL AND age(record.xmin) <= 0
+      AND processed_at BETWEEN now() - interval '1 hour' AND statement_timestamp() + interval '1 hour'
+      AND coalesce(txid_status(nullif(least(txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295),
+        txid_snapshot_xmax(txid_current_snapshot())), txid_snapshot_xmax(txid_current_snapshot()))) = 'in progress',
+        age(record.xmin) = 0 OR processed_at BETWEEN now() AND statement_timestamp()) THEN 3
     ELSE 2 END,
   CASE WHEN processed_at IS NULL AND (to_jsonb(record) ->> 'lease_until')::timestamptz < statement_timestamp() THEN (extract(epoch FROM (to_jsonb(record) ->> 'lease_until')::timestamptz) * 1000000)::bigint END,
   CASE WHEN given.made < '-infinity' THEN 1 WHEN given.made > 'infinity' THEN 2 ELSE 0 END, false, CASE WHEN current_setting('synchronous_standby_names', true) <> ''
@@ -383,12 +375,11 @@ FROM unnest($1::text[], $3::timestamptz[]) AS given (id, made)
 UNION ALL
 SELECT given.id, CASE WHEN message_id IS NULL THEN 0
     WHEN (CASE WHEN state = 'seen' THEN timestamptz '9999-12-31 00:00+00' END) IS NULL THEN 1
-    WHEN CASE WHEN txid_current_if_assigned() IS NULL OR NOT (true) THEN false
-      WHEN ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295) > 2147483647 THEN false
-      WHEN txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295)
-        < greatest(txid_snapshot_xmax(txid_current_snapshot()), txid_current_if_assigned() + 1)
-      THEN txid_status(txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295)) = 'in progress'
-      ELSE record.xmin IN (SELECT transactionid FROM pg_catalog.pg_locks WHERE pid = pg_backend_pid()) END THEN 3
+    WHEN txid_current_if_assigned() IS NOT NULL AND age(record.xmin) <= 0
+      AND true
+      AND coalesce(txid_status(nullif(least(txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295),
+        txid_snapshot_xmax(txid_current_snapshot())), txid_snapshot_xmax(txid_current_snapshot()))) = 'in progress',
+        age(record.xmin) = 0 OR record.xmin IN (SELECT transactionid FROM pg_catalog.pg_locks WHERE pid = pg_backend_pid())) THEN 3
     ELSE 2 END,
   CASE WHEN state <> 'seen' AND expires_at + 1 <= extract(epoch FROM statement_timestamp()) THEN expires_at * 1000000 END,
   CASE WHEN given.made < '-infinity' THEN 1 WHEN given.made > 'infinity' THEN 2 ELSE 0 END, false, CASE WHEN current_setting('synchronous_standby_names', true) <> ''
@@ -401,12 +392,11 @@ FROM unnest($1::text[], $3::timestamptz[]) AS given (id, made) JOIN "public"."bq
 SELECT state, expired, clock, other, server FROM (
 SELECT 1, own.* FROM (SELECT CASE WHEN message_id IS NULL THEN 0
     WHEN processed_at IS NULL THEN 1
-    WHEN CASE WHEN txid_current_if_assigned() IS NULL OR NOT (processed_at BETWEEN now() - interval '1 hour' AND statement_timestamp() + interval '1 hour') THEN false
-      WHEN ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295) > 2147483647 THEN false
-      WHEN txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295)
-        < greatest(txid_snapshot_xmax(txid_current_snapshot()), txid_current_if_assigned() + 1)
-      THEN txid_status(txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295)) = 'in progress'
-      ELSE processed_at BETWEEN now() AND statement_timestamp() END THEN 3
+    WHEN txid_current_if_assigned() IS NOT NULL AND age(record.xmin) <= 0
+      AND processed_at BETWEEN now() - interval '1 hour' AND statement_timestamp() + interval '1 hour'
+      AND coalesce(txid_status(nullif(least(txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295),
+        txid_snapshot_xmax(txid_current_snapshot())), txid_snapshot_xmax(txid_current_snapshot()))) = 'in progress',
+        age(record.xmin) = 0 OR processed_at BETWEEN now() AND statement_timestamp()) THEN 3
     ELSE 2 END,
   CASE WHEN processed_at IS NULL AND (to_jsonb(record) ->> 'lease_until')::timestamptz < statement_timestamp() THEN (extract(epoch FROM (to_jsonb(record) ->> 'lease_until')::timestamptz) * 1000000)::bigint END,
   CASE WHEN given.made < '-infinity' THEN 1 WHEN given.made > 'infinity' THEN 2
@@ -418,12 +408,11 @@ LEFT JOIN "public"."txidem_messages" AS record ON message_id = $1::text AND cons
 UNION ALL
 SELECT 2, before.* FROM (SELECT CASE WHEN message_id IS NULL THEN 0
     WHEN (CASE WHEN state = 'seen' THEN timestamptz '9999-12-31 00:00+00' END) IS NULL THEN 1
-    WHEN CASE WHEN txid_current_if_assigned() IS NULL OR NOT (true) THEN false
-      WHEN ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295) > 2147483647 THEN false
-      WHEN txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295)
-        < greatest(txid_snapshot_xmax(txid_current_snapshot()), txid_current_if_assigned() + 1)
-      THEN txid_status(txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295)) = 'in progress'
-      ELSE record.xmin IN (SELECT transactionid FROM pg_catalog.pg_locks WHERE pid = pg_backend_pid()) END THEN 3
+    WHEN txid_current_if_assigned() IS NOT NULL AND age(record.xmin) <= 0
+      AND true
+      AND coalesce(txid_status(nullif(least(txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295),
+        txid_snapshot_xmax(txid_current_snapshot())), txid_snapshot_xmax(txid_current_snapshot()))) = 'in progress',
+        age(record.xmin) = 0 OR record.xmin IN (SELECT transactionid FROM pg_catalog.pg_locks WHERE pid = pg_backend_pid())) THEN 3
     ELSE 2 END,
   CASE WHEN state <> 'seen' AND expires_at + 1 <= extract(epoch FROM statement_timestamp()) THEN expires_at * 1000000 END,
   CASE WHEN given.made < '-infinity' THEN 1 WHEN given.made > 'infinity' THEN 2
@@ -443,12 +432,11 @@ FROM unnest($1::text[], $3::timestamptz[]) AS given (id, made)
 UNION ALL
 SELECT given.id, CASE WHEN message_id IS NULL THEN 0
     WHEN processed_at IS NULL THEN 1
-    WHEN CASE WHEN txid_current_if_assigned() IS NULL OR NOT (processed_at BETWEEN now() - interval '1 hour' AND statement_timestamp() + interval '1 hour') THEN false
-      WHEN ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295) > 2147483647 THEN false
-      WHEN txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295)
-        < greatest(txid_snapshot_xmax(txid_current_snapshot()), txid_current_if_assigned() + 1)
-      THEN txid_status(txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295)) = 'in progress'
-      ELSE processed_at BETWEEN now() AND statement_timestamp() END THEN 3
+    WHEN txid_current_if_assigned() IS NOT NULL AND age(record.xmin) <= 0
+      AND processed_at BETWEEN now() - interval '1 hour' AND statement_timestamp() + interval '1 hour'
+      AND coalesce(txid_status(nullif(least(txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295),
+        txid_snapshot_xmax(txid_current_snapshot())), txid_snapshot_xmax(txid_current_snapshot()))) = 'in progress',
+        age(record.xmin) = 0 OR processed_at BETWEEN now() AND statement_timestamp()) THEN 3
     ELSE 2 END,
   CASE WHEN processed_at IS NULL AND (to_jsonb(record) ->> 'lease_until')::timestamptz < statement_timestamp() THEN (extract(epoch FROM (to_jsonb(record) ->> 'lease_until')::timestamptz) * 1000000)::bigint END,
   CASE WHEN given.made < '-infinity' THEN 1 WHEN given.made > 'infinity' THEN 2
@@ -464,12 +452,11 @@ FROM unnest($1::text[], $3::timestamptz[]) AS given (id, made)
 UNION ALL
 SELECT given.id, CASE WHEN message_id IS NULL THEN 0
     WHEN (CASE WHEN state = 'seen' THEN timestamptz '9999-12-31 00:00+00' END) IS NULL THEN 1
-    WHEN CASE WHEN txid_current_if_assigned() IS NULL OR NOT (true) THEN false
-      WHEN ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295) > 2147483647 THEN false
-      WHEN txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295)
-        < greatest(txid_snapshot_xmax(txid_current_snapshot()), txid_current_if_assigned() + 1)
-      THEN txid_status(txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295)) = 'in progress'
-      ELSE record.xmin IN (SELECT transactionid FROM pg_catalog.pg_locks WHERE pid = pg_backend_pid()) END THEN 3
+    WHEN txid_current_if_assigned() IS NOT NULL AND age(record.xmin) <= 0
+      AND true
+      AND coalesce(txid_status(nullif(least(txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295),
+        txid_snapshot_xmax(txid_current_snapshot())), txid_snapshot_xmax(txid_current_snapshot()))) = 'in progress',
+        age(record.xmin) = 0 OR record.xmin IN (SELECT transactionid FROM pg_catalog.pg_locks WHERE pid = pg_backend_pid())) THEN 3
     ELSE 2 END,
   CASE WHEN state <> 'seen' AND expires_at + 1 <= extract(epoch FROM statement_timestamp()) THEN expires_at * 1000000 END,
   CASE WHEN given.made < '-infinity' THEN 1 WHEN given.made > 'infinity' THEN 2
