@@ -59,8 +59,8 @@ func WithFingerprintFallback(matches func(result []byte) bool) Option {
 // altered.
 //
 // Every caller, the first included, gets the value that was read back: unexported fields are zero, invalid UTF-8 is U+FFFD,
-// and in an any a struct is a map and a number a float64. A number that this would round, such as most integers above 2^53, is
-// a ResultError: give its field a concrete type.
+// and in an any a struct is a map and a number a float64. If that would round a number, such as an id above 2^53, all
+// those numbers are json.Number instead.
 //
 // fn can use SET LOCAL ROLE. The result is then stored under the role that made the claim, which takes two more round trips,
 // and deferred triggers still see fn's role. A role set inside a database function is detected when the Guard is first denied

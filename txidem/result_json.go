@@ -42,9 +42,25 @@ type jsonComparison struct {
 	nullIsMissing bool
 }
 
-// decode reads data into v and returns the encoding of v. It fails if the two differ.
+// decode reads data into v and returns the encoding of v. It fails if the two differ. Numbers in an any are float64,
+// unless that would round one of them.
 func (c jsonComparison) decode(data []byte, v any) ([]byte, error) {
-	if err := json.Unmarshal(data, v); err != nil {
+	again, err := c.decodeWith(json.Unmarshal, data, v)
+	if err != nil && json.Valid(data) {
+		reflect.ValueOf(v).Elem().SetZero()
+		return c.decodeWith(unmarshalExactly, data, v)
+	}
+	return again, err
+}
+
+func unmarshalExactly(data []byte, v any) error {
+	decoder := json.NewDecoder(bytes.NewReader(data))
+	decoder.UseNumber()
+	return decoder.Decode(v)
+}
+
+func (c jsonComparison) decodeWith(unmarshal func([]byte, any) error, data []byte, v any) ([]byte, error) {
+	if err := unmarshal(data, v); err != nil {
 		return nil, err
 	}
 	again, err := json.Marshal(v)
@@ -53,9 +69,7 @@ func (c jsonComparison) decode(data []byte, v any) ([]byte, error) {
 	}
 	var values [2]any
 	for i, text := range [][]byte{data, again} {
-		decoder := json.NewDecoder(bytes.NewReader(text))
-		decoder.UseNumber()
-		if err := decoder.Decode(&values[i]); err != nil {
+		if err := unmarshalExactly(text, &values[i]); err != nil {
 			return nil, err
 		}
 	}

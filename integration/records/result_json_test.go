@@ -48,6 +48,7 @@ func TestOrdinaryResultsAreStored(t *testing.T) {
 	testStored(w, "structs in a slice", []any{&line{1, 2}}, []any{generic})
 	testStored(w, "nil pointer in any", reply{(*line)(nil)}, reply{})
 	testStored(w, "raw JSON in any", reply{json.RawMessage(`[19.90, 1e2, "\u00e9\/"]`)}, reply{[]any{19.9, 100.0, "é/"}})
+	testStored(w, "large id in any", reply{int64(1<<53 + 1)}, reply{json.Number("9007199254740993")})
 	testStored(w, "cut string", "café"[:4], "caf\ufffd")
 	testStored(w, "Latin-1 key", map[string]int{"\xfc": 1}, map[string]int{"\ufffd": 1})
 	testStored(w, "marshaler on a pointer", balance{*big.NewInt(7)}, balance{*big.NewInt(7)})

@@ -49,9 +49,8 @@ func TestProcessResultIsRefused(t *testing.T) {
 	t.Parallel()
 	w := fixture.New(t)
 	for id, fn := range map[string]func(context.Context, pgx.Tx) (any, error){
-		"a channel":        func(context.Context, pgx.Tx) (any, error) { return make(chan int), nil },
-		"too large":        func(context.Context, pgx.Tx) (any, error) { return strings.Repeat("x", txidem.MaxResult), nil },
-		"a number too far": func(context.Context, pgx.Tx) (any, error) { return int64(1)<<53 + 1, nil },
+		"a channel": func(context.Context, pgx.Tx) (any, error) { return make(chan int), nil },
+		"too large": func(context.Context, pgx.Tx) (any, error) { return strings.Repeat("x", txidem.MaxResult), nil },
 	} {
 		answer, _, err := txidem.ProcessResult(t.Context(), w.Guard, id, func(ctx context.Context, tx pgx.Tx) (any, error) {
 			return errorless(fn(ctx, tx)), w.OK(ctx, tx)
