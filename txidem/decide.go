@@ -104,7 +104,7 @@ var rules = []rule{
 
 	{"the handler queued nothing that can be sent", phaseQueue, always, finalHandler, nil},
 
-	{"the context ended with the handler", phaseHandler, ctxEnded, final, nil},
+	{"the context ended with the handler", phaseHandler, ctxEnded, final, interrupted},
 	{
 		"the handler ended the transaction", phaseHandler,
 		func(f *failure) bool { return errors.Is(f.use.Misuse, handlertx.ErrEnded) }, final, nil,
@@ -219,6 +219,8 @@ func nothingToAsk(f *failure) error {
 func contextEnded(f *failure) error {
 	return fmt.Errorf("txidem: not committed, the context ended: %w: %w", f.ctxErr, f.err)
 }
+
+func interrupted(f *failure) error { return handlertx.Interrupted(f.err) }
 
 func withLost(f *failure) error { return fmt.Errorf("%w: %w", f.err, f.use.Lost) }
 

@@ -79,7 +79,8 @@ var (
 	ErrTxControl = handlertx.ErrTxControl
 
 	// ErrTxBusy is returned when the handler used the transaction twice at a time: it began a statement while the rows or
-	// results of another were open, or from another goroutine, or returned before they were closed. Nothing is stored.
+	// results of another were open, or from another goroutine, or returned before they were closed. Nothing is stored. It is
+	// [Retryable] if the delivery's context had ended.
 	ErrTxBusy = handlertx.ErrTxBusy
 
 	// ErrAlreadyClaimed is returned when the message is claimed a second time by its own handler, or in a transaction that

@@ -26,9 +26,24 @@ type setupError struct{ misuse }
 // processed once the program is corrected.
 func Setup(text string) error { return &setupError{misuse{text: text}} }
 
-// PermanentMisuse reports whether err is [ErrMisuse] for another reason than [Setup].
+// interruptedError is the error of a handler whose context ended.
+type interruptedError struct{ error }
+
+func (e interruptedError) Unwrap() error { return e.error }
+
+// Interrupted makes an [ErrTxBusy] retryable. A handler that is cancelled may return, or clean up from another goroutine,
+// while its statement is still running; that says nothing about the message.
+func Interrupted(err error) error {
+	if errors.Is(err, ErrTxBusy) {
+		return interruptedError{err}
+	}
+	return err
+}
+
+// PermanentMisuse reports whether err is [ErrMisuse] for another reason than [Setup] or [Interrupted].
 func PermanentMisuse(err error) bool {
-	return errors.Is(err, ErrMisuse) && (errors.As(err, new(*misuse)) || !errors.As(err, new(*setupError)))
+	return errors.Is(err, ErrMisuse) && !errors.As(err, new(interruptedError)) &&
+		(errors.As(err, new(*misuse)) || !errors.As(err, new(*setupError)))
 }
 
 // The mistakes that are found in the use of a transaction.
