@@ -44,19 +44,19 @@ func (f *forgetter) remove(ctx context.Context, ask asker, batch []int, removed 
 	}
 	moving := f.g.cfg.Former != ""
 	if !moving {
-		if err := ask.all(ctx, f.sql.Delete, f.args(batch), removed.scan(true)); err != nil || len(removed) == len(batch) {
+		if err := ask.all(ctx, f.sql.Delete, f.keys(batch).withRange(), removed.scan(true)); err != nil || len(removed) == len(batch) {
 			return err
 		}
 		batch = slices.DeleteFunc(slices.Clone(batch), func(i int) bool { return removed[f.ids[i]] })
 	}
-	if err := ask.all(ctx, f.sql.Claim, f.args(batch, sqlgen.Timeout(forgetLockWait)), removed.scan(false)); err != nil {
+	if err := ask.all(ctx, f.sql.Claim, f.keys(batch).args(sqlgen.Timeout(forgetLockWait)), removed.scan(false)); err != nil {
 		return err
 	}
-	if err := ask.all(ctx, f.sql.Delete, f.args(batch), removed.scan(true)); err != nil || !moving {
+	if err := ask.all(ctx, f.sql.Delete, f.keys(batch).withRange(), removed.scan(true)); err != nil || !moving {
 		return err
 	}
 	// Move may have copied records while the DELETE waited for it.
-	return ask.all(ctx, f.sql.Delete, f.args(batch), removed.scan(true))
+	return ask.all(ctx, f.sql.Delete, f.keys(batch).withRange(), removed.scan(true))
 }
 
 // scan notes the id in a row, unless an earlier statement has decided it.
@@ -80,7 +80,7 @@ func (f *forgetter) lookUp(ctx context.Context, batch []int) (map[string]record,
 		if err := f.configure(ctx, ask, f.g.cfg.InFlightWait, sqlgen.MaxTimeout); err != nil {
 			return err
 		}
-		return ask.all(ctx, f.g.statements(&message{}).Look.Many, f.args(batch), func(row scanner) error {
+		return ask.all(ctx, f.g.statements(&message{}).Look.Many, f.keys(batch).args(), func(row scanner) error {
 			var id string
 			found, err := scanRecord(row, &id)
 			if found.state != sqlgen.RecordNone {
@@ -104,19 +104,42 @@ func (f *forgetter) configure(ctx context.Context, ask asker, lockWait, statemen
 	})
 }
 
-// args returns the parameters of a statement: the ids, the consumer, others, and on a partitioned table the message times.
-func (f *forgetter) args(batch []int, others ...any) []any {
-	texts := make([]string, len(batch))
+// batchKeys are the keys of a batch's records. Only a partitioned table has times.
+type batchKeys struct {
+	consumer string
+	ids      []string
+	times    []time.Time
+}
+
+func (f *forgetter) keys(batch []int) batchKeys {
+	k := batchKeys{consumer: f.g.cfg.Consumer, ids: make([]string, len(batch))}
 	for n, i := range batch {
-		texts[n] = f.ids[i]
+		k.ids[n] = f.ids[i]
+		if f.g.partitioned() {
+			made, _ := f.g.timeOf(f.ids[i], time.Time{}) // admit has checked it
+			k.times = append(k.times, made)
+		}
 	}
-	args := append([]any{sqlgen.Array(texts), f.g.consumer}, others...)
-	if !f.g.partitioned() {
+	return k
+}
+
+// args returns the parameters of a statement: the ids, the consumer, others, and the times.
+func (k batchKeys) args(others ...any) []any {
+	args := append([]any{sqlgen.Array(k.ids), k.consumer}, others...)
+	if k.times == nil {
 		return args
 	}
-	for n, i := range batch {
-		made, _ := f.g.timeOf(f.ids[i], time.Time{}) // admit has checked it
-		texts[n] = made.Format(time.RFC3339Nano)
+	texts := make([]string, len(k.times))
+	for i, made := range k.times {
+		texts[i] = made.Format(time.RFC3339Nano)
 	}
 	return append(args, sqlgen.Array(texts))
+}
+
+// withRange is args, followed by the earliest and the latest time.
+func (k batchKeys) withRange() []any {
+	if k.times == nil {
+		return k.args()
+	}
+	return append(k.args(), slices.MinFunc(k.times, time.Time.Compare), slices.MaxFunc(k.times, time.Time.Compare))
 }

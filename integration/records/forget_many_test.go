@@ -150,3 +150,16 @@ func TestForgetManyStopsAtAnInvalidID(t *testing.T) {
 	require.EqualValues(t, 2, removed)
 	w.RequireSeen(true, "a")
 }
+
+// On a partitioned table, the same id with another time is another message.
+func TestForgetManyMatchesIDAndTime(t *testing.T) {
+	t.Parallel()
+	times := map[string]time.Time{"a": time.Now().Add(-time.Hour), "b": time.Now()}
+	w := fixture.New(t, fixture.PartitionedTable, func(c *txidem.Config) {
+		c.Layout, c.MessageTime = txidem.LayoutPartitioned, func(id string) (time.Time, bool) { return times[id], true }
+	})
+	w.Exec(`INSERT INTO txidem_messages VALUES ('a', 'ledger', $1, now()), ('b', 'ledger', $1, now())`, times["b"])
+	removed, _ := forgetEach(t, w.Guard, []string{"a", "b"}, txidem.ForgetOptions{})
+	require.Equal(t, []string{"b"}, removed)
+	require.Equal(t, 1, w.Count(`SELECT count(*) FROM txidem_messages`))
+}

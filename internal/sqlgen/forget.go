@@ -2,8 +2,8 @@ package sqlgen
 
 import "strings"
 
-// Forget holds the statements that remove the records of a list of messages. On a partitioned table, Claim and Delete take
-// the array of message times as an additional, last parameter.
+// Forget holds the statements that remove the records of a list of messages. On a partitioned table, both also take the
+// array of message times, and Delete then takes the earliest and the latest of them.
 type Forget struct {
 	// Claim inserts the missing records, which makes it wait for uncommitted claims, and returns a row with the id of each
 	// record that it inserted. Parameters: sorted array of message ids, consumer, lock_timeout.
@@ -16,9 +16,13 @@ type Forget struct {
 
 // NewForget renders the statements for a table.
 func NewForget(t Table) Forget {
+	remove := t.orBefore(deleteProcessed, deletedIDsOfBoth)
+	if t.Partitioned {
+		remove = strings.ReplaceAll(remove, "{among}", amongPartitions)
+	}
 	return Forget{
 		Claim:  t.render(claim("", t.before(insertMany), insertMany, "SELECT message_id FROM claim, bounded"), 4, false),
-		Delete: t.render(t.orBefore(deleteProcessed, deletedIDsOfBoth), 3, false),
+		Delete: t.render(remove, 3, false),
 	}
 }
 
@@ -32,6 +36,11 @@ const ConfigureForget = `SELECT set_config('lock_timeout', $1::text, true) || se
   || set_config('enable_seqscan', 'off', true) || set_config('jit', 'off', true)`
 
 const deleteProcessed = deleteMany + ` AND {at} IS NOT NULL RETURNING message_id`
+
+// amongPartitions prunes by a range, since planning with thousands of times takes longer than the DELETE. IS TRUE makes the
+// last condition a hashed filter instead of a join.
+const amongPartitions = `message_id = ANY ($1::text[]) AND message_time BETWEEN $4::timestamptz AND $5::timestamptz
+  AND ((message_id, message_time) IN (SELECT id, made FROM {given})) IS TRUE`
 
 const deletedIDsOfBoth = `WITH own AS (
   {own}

@@ -2,11 +2,12 @@ package cli
 
 import (
 	"bytes"
+	"fmt"
 	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"syscall"
+	"strings"
 	"testing"
 	"time"
 
@@ -69,7 +70,7 @@ func benchmarkForget(b *testing.B, partitionBy migrations.Interval, id string) {
 	b.ReportMetric(float64(peakKiB)*1024/1e6, "peak-RSS-MB")
 }
 
-// exportIDs writes the list to a file. It stays out of this process's memory, which Linux counts towards a child's peak.
+// exportIDs writes the list to a file.
 func exportIDs(b *testing.B, pool *pgxpool.Pool) *os.File {
 	b.Helper()
 	list, err := os.Create(filepath.Join(b.TempDir(), "ids.txt"))
@@ -92,6 +93,21 @@ func timeForget(b *testing.B, db *testdb.DB, list *os.File) (took time.Duration,
 	cmd := exec.CommandContext(b.Context(), path, "forget", "--consumer", "ledger", "--id-time", "uuidv7", "-")
 	cmd.Env, cmd.Stdin, cmd.Stderr = on(db).env, list, &stderr
 	start := time.Now()
-	require.NoError(b, cmd.Run(), "%s", &stderr)
-	return time.Since(start), cmd.ProcessState.SysUsage().(*syscall.Rusage).Maxrss
+	require.NoError(b, cmd.Start())
+	peakKiB = watchRSS(cmd.Process.Pid)
+	require.NoError(b, cmd.Wait(), "%s", &stderr)
+	require.Positive(b, peakKiB)
+	return time.Since(start), peakKiB
+}
+
+// watchRSS returns the peak resident memory of a process when it exits. The figure of getrusage would not do: it starts at
+// the parent's peak.
+func watchRSS(pid int) (peakKiB int64) {
+	for ; ; time.Sleep(10 * time.Millisecond) {
+		status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
+		_, value, _ := strings.Cut(string(status), "VmHWM:")
+		if _, err := fmt.Sscan(value, &peakKiB); err != nil {
+			return peakKiB
+		}
+	}
 }
