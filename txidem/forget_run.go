@@ -3,6 +3,7 @@ package txidem
 import (
 	"cmp"
 	"context"
+	"encoding/binary"
 	"errors"
 	"slices"
 	"strings"
@@ -32,7 +33,7 @@ type forgetter struct {
 // admit returns the messages to forget, up to the first invalid one. They are sorted by id, the order in which ProcessBatch
 // locks records. Empty and repeated ids are reported here.
 func (f *forgetter) admit(ctx context.Context) (pending []int, err error) {
-	valid := make([]int, 0, len(f.ids))
+	valid := make([]sortKey, 0, len(f.ids))
 	for i, id := range f.ids {
 		if _, err = f.g.admit(ctx, id); err != nil {
 			break
@@ -40,18 +41,34 @@ func (f *forgetter) admit(ctx context.Context) (pending []int, err error) {
 		if _, err = f.g.untimed(id); err != nil {
 			break
 		}
-		valid = append(valid, i)
+		var prefix [8]byte
+		copy(prefix[:], id)
+		valid = append(valid, sortKey{prefix: binary.BigEndian.Uint64(prefix[:]), index: i})
 	}
-	slices.SortFunc(valid, func(a, b int) int { return cmp.Or(strings.Compare(f.ids[a], f.ids[b]), a-b) })
-	pending, previous := valid[:0], ""
-	for _, i := range valid {
-		if f.ids[i] == previous {
-			f.report(ForgetResult{Index: i})
+	slices.SortFunc(valid, f.compare)
+	pending = make([]int, 0, len(valid))
+	for n, key := range valid {
+		repeated := n > 0 && key.prefix == valid[n-1].prefix && f.ids[key.index] == f.ids[valid[n-1].index]
+		if empty := key.prefix == 0; empty || repeated {
+			f.report(ForgetResult{Index: key.index})
 			continue
 		}
-		pending, previous = append(pending, i), f.ids[i]
+		pending = append(pending, key.index)
 	}
 	return pending, err
+}
+
+// sortKey holds the first bytes of an id, which spares most comparisons a cache miss.
+type sortKey struct {
+	prefix uint64
+	index  int
+}
+
+func (f *forgetter) compare(a, b sortKey) int {
+	if a.prefix != b.prefix {
+		return cmp.Compare(a.prefix, b.prefix)
+	}
+	return cmp.Or(strings.Compare(f.ids[a.index], f.ids[b.index]), a.index-b.index)
 }
 
 // run forgets the messages in batches. An obstructed batch is rolled back and halved until the message in its way is alone.

@@ -17,8 +17,11 @@ type Forget struct {
 // NewForget renders the statements for a table.
 func NewForget(t Table) Forget {
 	remove := t.orBefore(deleteProcessed, deletedIDsOfBoth)
-	if t.Partitioned {
+	switch {
+	case t.Partitioned:
 		remove = strings.ReplaceAll(remove, "{among}", amongPartitions)
+	case !t.Distributed:
+		remove = strings.ReplaceAll(remove, "{among}", amongIDs)
 	}
 	return Forget{
 		Claim:  t.render(claim("", t.before(insertMany), insertMany, "SELECT message_id FROM claim, bounded"), 4, false),
@@ -37,9 +40,12 @@ const ConfigureForget = `SELECT set_config('lock_timeout', $1::text, true) || se
 
 const deleteProcessed = deleteMany + ` AND {at} IS NOT NULL RETURNING message_id`
 
+// amongIDs hides the array in a subquery, so that the planner does not estimate each element.
+const amongIDs = `message_id = ANY ((SELECT $1::text[])::text[])`
+
 // amongPartitions prunes by a range, since planning with thousands of times takes longer than the DELETE. IS TRUE makes the
 // last condition a hashed filter instead of a join.
-const amongPartitions = `message_id = ANY ($1::text[]) AND message_time BETWEEN $4::timestamptz AND $5::timestamptz
+const amongPartitions = amongIDs + ` AND message_time BETWEEN $4::timestamptz AND $5::timestamptz
   AND ((message_id, message_time) IN (SELECT id, made FROM {given})) IS TRUE`
 
 const deletedIDsOfBoth = `WITH own AS (

@@ -11,5 +11,5 @@ claim AS (
 SELECT message_id FROM claim, bounded;
 
 -- Delete
-DELETE FROM "public"."txidem_messages" AS record WHERE message_id = ANY ($1::text[]) AND consumer = $2::text AND processed_at IS NOT NULL RETURNING message_id;
+DELETE FROM "public"."txidem_messages" AS record WHERE message_id = ANY ((SELECT $1::text[])::text[]) AND consumer = $2::text AND processed_at IS NOT NULL RETURNING message_id;
 

@@ -18,7 +18,8 @@ SELECT message_id FROM claim, bounded;
 
 -- Delete
 WITH own AS (
-  DELETE FROM "public"."txidem_partitions" AS record WHERE (message_id, message_time) IN (SELECT id, made FROM unnest($1::text[], $3::timestamptz[]) AS given (id, made)) AND record.message_time = ANY ($3::timestamptz[]) AND consumer = $2::text AND processed_at IS NOT NULL RETURNING message_id
+  DELETE FROM "public"."txidem_partitions" AS record WHERE message_id = ANY ((SELECT $1::text[])::text[]) AND message_time BETWEEN $4::timestamptz AND $5::timestamptz
+  AND ((message_id, message_time) IN (SELECT id, made FROM unnest($1::text[], $3::timestamptz[]) AS given (id, made))) IS TRUE AND consumer = $2::text AND processed_at IS NOT NULL RETURNING message_id
 ),
 before AS (
   DELETE FROM "public"."txidem_messages" AS record WHERE message_id = ANY ($1::text[]) AND consumer = $2::text AND processed_at IS NOT NULL RETURNING message_id
