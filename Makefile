@@ -71,10 +71,7 @@ test/vet: ## txidemvet, which must also find nothing in this repository's handle
 test/harness: ## the test harness and the fault proxy
 	$(GOTEST) $(FLAGS) ./integration/harness/... ./integration/pgproxy
 
-test/soak/failover: ## 50 failovers to a stalled synchronous standby
-	cd integration && FAULTS_STALLS=50 go test -count=1 -timeout 90m -v -run TestFailoverToAStalledStandby ./faults
-
-bench: ## the benchmarks' own code
+test/bench: ## the benchmarks' own code
 	$(GOTEST) $(FLAGS) ./integration/bench/... ./integration/contrib/peers
 
 test/install: test/imports ## install every shipped module from a git URL and from module zips; fails on a stale pin
@@ -113,6 +110,9 @@ soak/crash: ## 200 server kills and 200 worker kills
 	cd integration && FAULTS_SERVER_KILLS=200 FAULTS_WORKER_KILLS=200 \
 		go test -count=1 -timeout 90m -v -run 'TestServerCrashes|TestWorkerCrashes' ./faults
 
+soak/failover: ## 50 failovers to a stalled synchronous standby
+	cd integration && FAULTS_STALLS=50 go test -count=1 -timeout 90m -v -run TestFailoverToAStalledStandby ./faults
+
 bench: ## all ways of processing a message against a plain transaction; writes bench/result.json and chart.svg (9 minutes)
 	cd integration && go run ./bench -json bench/result.json -chart bench/chart.svg $(ARGS)
 
@@ -124,6 +124,9 @@ bench/processor: ## what of it is processor time, in two minutes; printed only
 
 bench/regression: ## round trips, WAL and CPU time against a release, with and without a standby; printed only (3 minutes)
 	go test -run '^$$' -bench . -benchtime 1x ./integration/bench/regression $(ARGS)
+
+bench/forget: ## txidem forget of 1 M ids against one DELETE; printed only
+	go test -run '^$$' -bench Forget -benchtime 3x -timeout 30m ./integration/contrib/cli
 
 bench/size: ## a claim in tables of 0, 1 M and 10 M records; writes bench/size.json (a quarter of an hour, 10 GB of disk)
 	cd integration && go run ./bench -size -json bench/size.json $(ARGS)
