@@ -269,13 +269,20 @@ const lookingAtRecord = "look at the record"
 func (g *Guard) lookAndRollback(ctx context.Context, t *transaction, m *message) (record, error) {
 	b := newBatch()
 	look, own := g.looks(m)
-	b.Queue(look.One, append([]any{m.id, g.consumer}, own...)...)
+	sql := look.One
+	if m.claims == 1 {
+		sql = look.Quick
+	}
+	b.Queue(sql, append([]any{m.id, g.consumer}, own...)...)
 	b.Queue(sqlgen.Rollback)
 	br := t.conn.SendBatch(ctx, b)
 	found, err := scanRecord(br.QueryRow())
 	if err := cmp.Or(err, br.Close()); err != nil {
 		t.rollback(ctx)
 		return record{}, g.explain(ctx, lookingAtRecord, err)
+	}
+	if found.state == sqlgen.RecordOurs && sql != look.One {
+		return record{}, errClaimAgain // for an exact lookup
 	}
 	return found, nil
 }
@@ -294,7 +301,7 @@ func (g *Guard) rollbackAndLook(ctx context.Context, t *transaction, m *message)
 	for _, v := range own {
 		params = append(params, asText(v))
 	}
-	b.ExecParams(look.One, params, nil, nil, nil)
+	b.ExecParams(look.Quick, params, nil, nil, nil)
 	results := conn.PgConn().ExecBatch(ctx, b)
 	var found record
 	var err error

@@ -126,16 +126,16 @@ func (s *overSQL) attempt(ctx context.Context, r *run) attemptResult {
 	return s.underClaim(ctx, r, tx)
 }
 
-// committed keeps the server that the claim returned: database/sql hides the warnings of COMMIT.
+// committed keeps the server that commit has read: database/sql hides the warnings of COMMIT.
 func (s *overSQL) committed(serverID) {}
 
 // claim claims the message, or marks the transaction of one without an id.
 func (s *overSQL) claim(ctx context.Context, tx *sql.Tx, before history) (opened bool, outcome Outcome, err error) {
 	bounded, cancel := context.WithTimeout(ctx, s.g.claimTime())
 	defer cancel()
-	query, scan := sqlRow(tx), func(row scanner) error { return row.Scan(new(string), s.server.dest()) }
+	query := sqlRow(tx)
 	if !s.hasID {
-		err := query(bounded, s.g.sql.Mark, []any{s.g.idle}, scan)
+		err := query(bounded, s.g.sql.Mark, []any{s.g.idle}, scanNothing)
 		return err == nil, 0, err
 	}
 	if err := s.g.detectFormer(ctx, query); err != nil {
@@ -148,7 +148,7 @@ func (s *overSQL) claim(ctx context.Context, tx *sql.Tx, before history) (opened
 	}
 	claim, own := s.g.claims(&s.message)
 	if err == nil {
-		err = query(bounded, claim.One, append([]any{s.id, s.g.consumer, s.g.wait, s.g.idle}, own...), scan)
+		err = query(bounded, claim.One, append([]any{s.id, s.g.consumer, s.g.wait, s.g.idle}, own...), scanNothing)
 	}
 	if err == nil {
 		s.ours = true
@@ -193,7 +193,7 @@ func (s *overSQL) commit(ctx context.Context, tx *sqlTx) error {
 		return fmt.Errorf("txidem: not committed, the context ended while the handler ran: %w", ctx.Err())
 	}
 	var mark int
-	err := sqlRow(tx.Tx)(ctx, sqlgen.AssertMark, nil, func(row scanner) error { return row.Scan(&mark) })
+	err := sqlRow(tx.Tx)(ctx, sqlgen.AssertMarkOnServer, nil, func(row scanner) error { return row.Scan(&mark, s.server.dest()) })
 	switch {
 	case err == nil:
 		return afterSQLCommit(ctx, tx.within(ctx, tx.Commit))

@@ -182,8 +182,8 @@ func (r firstRow) Scan(dest ...any) error {
 	if err := r.rows.Scan(dest...); err != nil {
 		return err
 	}
-	r.rows.Next() // reads to the end, so that an error after the row is not lost
-	return r.rows.Err()
+	r.rows.Next() // reads on, so that an error after the row is not lost
+	return cmp.Or(r.rows.Err(), r.rows.Close())
 }
 
 // queryAll runs a query and hands each row to scan.

@@ -55,25 +55,24 @@ const (
 )
 
 // The final SELECTs. claimedOrFail makes an error of a claim without a row: its text is cast when the row is computed, not
-// when the statement is planned, since the CASE depends on a count.
+// when the statement is planned, since the CASE depends on the claim. A lock_timeout starts with a digit, which casts.
 const (
 	claimed = `SELECT ` + restore + `,
-  {server rows} FROM claim, bounded`
+  ` + standbyRow + ` FROM claim, bounded`
 
-	claimedOrFail = `SELECT (CASE WHEN claimed.n = 1 THEN '1' ELSE '` + NotClaimedText + `' END)::int,
-  ` + restore + `,
-  {server rows}` + countedClaim
+	claimedOrFail = `SELECT (CASE WHEN EXISTS (SELECT FROM claim) THEN left(` + restore + `, 1)
+    ELSE '` + NotClaimedText + `' END)::int,
+  ` + standbyRow + ` FROM bounded`
 
 	claimedMany = `SELECT claimed.ids, ` + restore + `,
   {server}
 FROM (SELECT array_agg(message_id) AS ids FROM claim) AS claimed, bounded`
 
 	counted = `SELECT claimed.n, ` + restore + `,
-  {server}` + countedClaim
-
-	restore      = `set_config('lock_timeout', bounded.lock_timeout, true)`
-	countedClaim = `
+  {server}
 FROM (SELECT count(*) AS n FROM claim) AS claimed, bounded`
+
+	restore = `set_config('lock_timeout', bounded.lock_timeout, true)`
 )
 
 // IsClaim reports whether text is a claim that was rendered here, in a transaction of the library's, a joined one, or that

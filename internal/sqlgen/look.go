@@ -56,12 +56,13 @@ const processedMicros = `(extract(epoch FROM {at}) * 1000000)::bigint`
 // or, from a savepoint, a later one, so widenedXmin counts forward from that. txid_status fails for an id in the future and
 // is only asked below the snapshot's xmax. Beyond that, {written here} tells a savepoint's row from a frozen one.
 const (
-	inProgress = `txid_current_if_assigned() IS NOT NULL AND age(record.xmin) <= 0
+	inProgress = hasWritten + ` AND age(record.xmin) <= 0
       AND {maybe ours}
       AND coalesce(txid_status(nullif(least(` + widenedXmin + `,
         ` + snapshotXmax + `), ` + snapshotXmax + `)) = 'in progress',
         age(record.xmin) = 0 OR {written here})`
 
+	hasWritten   = `txid_current_if_assigned() IS NOT NULL`
 	widenedXmin  = `txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295)`
 	snapshotXmax = `txid_snapshot_xmax(txid_current_snapshot())`
 )

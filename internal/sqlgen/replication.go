@@ -16,10 +16,14 @@ const serverStart = `(date_part('epoch', pg_postmaster_start_time()) * 1e6)::int
 const synchronous = `current_setting('synchronous_standby_names', true) <> ''
     AND current_setting('synchronous_commit') NOT IN ('off', 'local')`
 
-// serverColumns fills in the last column of claims and lookups: the server's id under synchronous replication, otherwise 0.
-// {server rows} also adds a second row in that case, so that the command tag tells; reading the row would allocate, and
-// would make pgx drop a pipeline's claim from its cache after each duplicate.
-//
+// standbyRow adds a second row to a result if synchronous standbys are configured, so that the command tag tells. Reading a
+// column instead would cost each first delivery more, and make pgx drop a pipeline's claim from its cache after a duplicate.
+const standbyRow = `generate_series(0, CASE WHEN current_setting('synchronous_standby_names', true) <> '' THEN 1 ELSE 0 END)`
+
+// AssertMarkOnServer is AssertMark with the server's id as a second column.
+var AssertMarkOnServer = AssertMark + Table{}.columns(", {server}")
+
+// serverColumns fills in the last column of lookups and of some claims: the server's id under synchronous replication, otherwise 0.
 // A lookup can also run on a standby, where the record is replicated by definition. Citus accepts only immutable functions
 // in the RETURNING clause of an UPDATE.
 func (t Table) serverColumns() []string {
@@ -32,7 +36,6 @@ func (t Table) serverColumns() []string {
 	}
 	return []string{
 		"{server}", column(synchronous, id),
-		"{server rows}", "unnest(CASE WHEN " + synchronous + "\n    THEN ARRAY[" + id + ", 0] ELSE ARRAY[0] END)",
 		"{server read}", column(synchronous+" AND current_setting('in_hot_standby') = 'off'", id),
 		"{server returned}", returned,
 	}

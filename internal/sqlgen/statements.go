@@ -49,9 +49,9 @@ type Table struct {
 	Held bool
 }
 
-// Statements are the statements for one table. They are rendered once, when a Guard is made. The rows of claims, lookups,
-// Clear and Mark end with one more column: the server's id under synchronous replication, otherwise 0. Mark,
-// Claims.One and Claims.Pipeline then return a second row.
+// Statements are the statements for one table. They are rendered once, when a Guard is made. The rows of lookups, Clear,
+// Claims.Many and Claims.Joined end with one more column: the server's id under synchronous replication, otherwise 0. Mark,
+// Claims.One and Claims.Pipeline return a second row instead.
 type Statements struct {
 	// Claim inserts the record of a message that has none.
 	Claim Claims
@@ -122,6 +122,9 @@ type Looks struct {
 	// One looks at one record. Parameters: message id, consumer.
 	One string
 
+	// Quick is a cheaper One that can report RecordOurs for any processed record once the transaction has written.
+	Quick string
+
 	// Many is One for several messages: $1 is an array of message ids, and the parameters behind the second are arrays too.
 	// The message id is the first column. Where One returns a row for each message, Many has that row also beside the one of
 	// the record.
@@ -154,10 +157,10 @@ func New(t Table) Statements {
 		Claim:      t.claims(false),
 		ClaimTimed: t.claims(true),
 		Clear:      t.render(t.clear(), 4, false),
-		Look:       Looks{One: t.render(t.orBefore(lookOne, oneOfBoth), 3, false), Many: t.render(t.orBefore(lookMany, manyOfBoth), 3, false)},
+		Look:       t.looks(lookOne, lookMany, false),
 		LookTimed:  t.timedLooks(""),
 		LookSwept:  t.timedLooks("{behind horizon}"),
-		Mark:       t.columns(mark),
+		Mark:       mark,
 		Delete:     t.render(t.orBefore(deleteOne, deletedOfBoth), 3, false),
 		Processed:  t.render(t.orBefore(processedAt, firstOfBoth), 3, false),
 		DeleteMany: t.render(t.orBefore(deleteMany, allOfBoth), 3, false),
@@ -170,10 +173,17 @@ func New(t Table) Statements {
 
 // timedLooks renders the lookups of messages whose time is known, with further cases for that time.
 func (t Table) timedLooks(cases string) Looks {
-	render := func(text, both string) string {
-		return t.render(t.orBefore(strings.ReplaceAll(text, "{more cases}", cases), both), 3, true)
+	with := strings.NewReplacer("{more cases}", cases).Replace
+	return t.looks(with(lookOneTimed), with(lookManyTimed), true)
+}
+
+func (t Table) looks(one, many string, timed bool) Looks {
+	render := func(text, both string) string { return t.render(t.orBefore(text, both), 3, timed) }
+	quick := one
+	if t.Former == "" { // otherwise a duplicate's claim can write
+		quick = strings.Replace(one, inProgress, hasWritten, 1)
 	}
-	return Looks{One: render(lookOneTimed, oneOfBoth), Many: render(lookManyTimed, manyOfBoth)}
+	return Looks{One: render(one, oneOfBoth), Quick: render(quick, oneOfBoth), Many: render(many, manyOfBoth)}
 }
 
 // claims renders the forms of a claim.

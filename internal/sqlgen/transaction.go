@@ -42,5 +42,5 @@ const setIdle = `set_config('idle_in_transaction_session_timeout',
 // setsMark is both, in a claim, and mark in a statement of its own.
 var (
 	setsMark = ",\n    " + setMark + ",\n    " + strings.ReplaceAll(setIdle, "{idle}", "$4::text")
-	mark     = "SELECT " + setMark + " ||\n  " + strings.ReplaceAll(setIdle, "{idle}", "$1::text") + ",\n  {server rows}"
+	mark     = "SELECT " + setMark + " ||\n  " + strings.ReplaceAll(setIdle, "{idle}", "$1::text") + ",\n  " + standbyRow
 )

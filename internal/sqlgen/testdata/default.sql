@@ -14,9 +14,7 @@ claim AS (
   RETURNING 1
 )
 SELECT set_config('lock_timeout', bounded.lock_timeout, true),
-  unnest(CASE WHEN current_setting('synchronous_standby_names', true) <> ''
-    AND current_setting('synchronous_commit') NOT IN ('off', 'local')
-    THEN ARRAY[(date_part('epoch', pg_postmaster_start_time()) * 1e6)::int8, 0] ELSE ARRAY[0] END) FROM claim, bounded;
+  generate_series(0, CASE WHEN current_setting('synchronous_standby_names', true) <> '' THEN 1 ELSE 0 END) FROM claim, bounded;
 
 -- Claim.Pipeline
 WITH bounded AS MATERIALIZED (
@@ -33,12 +31,9 @@ claim AS (
   ON CONFLICT (message_id, consumer) DO NOTHING
   RETURNING 1
 )
-SELECT (CASE WHEN claimed.n = 1 THEN '1' ELSE 'txidem: not claimed, a duplicate most likely' END)::int,
-  set_config('lock_timeout', bounded.lock_timeout, true),
-  unnest(CASE WHEN current_setting('synchronous_standby_names', true) <> ''
-    AND current_setting('synchronous_commit') NOT IN ('off', 'local')
-    THEN ARRAY[(date_part('epoch', pg_postmaster_start_time()) * 1e6)::int8, 0] ELSE ARRAY[0] END)
-FROM (SELECT count(*) AS n FROM claim) AS claimed, bounded;
+SELECT (CASE WHEN EXISTS (SELECT FROM claim) THEN left(set_config('lock_timeout', bounded.lock_timeout, true), 1)
+    ELSE 'txidem: not claimed, a duplicate most likely' END)::int,
+  generate_series(0, CASE WHEN current_setting('synchronous_standby_names', true) <> '' THEN 1 ELSE 0 END) FROM bounded;
 
 -- Claim.Many
 WITH bounded AS MATERIALIZED (
@@ -95,9 +90,7 @@ claim AS (
   RETURNING 1
 )
 SELECT set_config('lock_timeout', bounded.lock_timeout, true),
-  unnest(CASE WHEN current_setting('synchronous_standby_names', true) <> ''
-    AND current_setting('synchronous_commit') NOT IN ('off', 'local')
-    THEN ARRAY[(date_part('epoch', pg_postmaster_start_time()) * 1e6)::int8, 0] ELSE ARRAY[0] END) FROM claim, bounded;
+  generate_series(0, CASE WHEN current_setting('synchronous_standby_names', true) <> '' THEN 1 ELSE 0 END) FROM claim, bounded;
 
 -- ClaimTimed.Pipeline
 WITH bounded AS MATERIALIZED (
@@ -116,12 +109,9 @@ claim AS (
   ON CONFLICT (message_id, consumer) DO NOTHING
   RETURNING 1
 )
-SELECT (CASE WHEN claimed.n = 1 THEN '1' ELSE 'txidem: not claimed, a duplicate most likely' END)::int,
-  set_config('lock_timeout', bounded.lock_timeout, true),
-  unnest(CASE WHEN current_setting('synchronous_standby_names', true) <> ''
-    AND current_setting('synchronous_commit') NOT IN ('off', 'local')
-    THEN ARRAY[(date_part('epoch', pg_postmaster_start_time()) * 1e6)::int8, 0] ELSE ARRAY[0] END)
-FROM (SELECT count(*) AS n FROM claim) AS claimed, bounded;
+SELECT (CASE WHEN EXISTS (SELECT FROM claim) THEN left(set_config('lock_timeout', bounded.lock_timeout, true), 1)
+    ELSE 'txidem: not claimed, a duplicate most likely' END)::int,
+  generate_series(0, CASE WHEN current_setting('synchronous_standby_names', true) <> '' THEN 1 ELSE 0 END) FROM bounded;
 
 -- ClaimTimed.Many
 WITH bounded AS MATERIALIZED (
@@ -194,6 +184,17 @@ SELECT CASE WHEN message_id IS NULL THEN 0
     THEN (date_part('epoch', pg_postmaster_start_time()) * 1e6)::int8 ELSE 0 END
 FROM "public"."txidem_messages" AS record WHERE message_id = $1::text AND consumer = $2::text;
 
+-- Look.Quick
+SELECT CASE WHEN message_id IS NULL THEN 0
+    WHEN processed_at IS NULL THEN 1
+    WHEN txid_current_if_assigned() IS NOT NULL THEN 3
+    ELSE 2 END,
+  CASE WHEN processed_at IS NULL AND (to_jsonb(record) ->> 'lease_until')::timestamptz < statement_timestamp() THEN (extract(epoch FROM (to_jsonb(record) ->> 'lease_until')::timestamptz) * 1000000)::bigint END,
+  0, false, CASE WHEN current_setting('synchronous_standby_names', true) <> ''
+    AND current_setting('synchronous_commit') NOT IN ('off', 'local') AND current_setting('in_hot_standby') = 'off'
+    THEN (date_part('epoch', pg_postmaster_start_time()) * 1e6)::int8 ELSE 0 END
+FROM "public"."txidem_messages" AS record WHERE message_id = $1::text AND consumer = $2::text;
+
 -- Look.Many
 SELECT message_id, CASE WHEN message_id IS NULL THEN 0
     WHEN processed_at IS NULL THEN 1
@@ -217,6 +218,18 @@ SELECT CASE WHEN message_id IS NULL THEN 0
       AND coalesce(txid_status(nullif(least(txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295),
         txid_snapshot_xmax(txid_current_snapshot())), txid_snapshot_xmax(txid_current_snapshot()))) = 'in progress',
         age(record.xmin) = 0 OR processed_at BETWEEN now() AND statement_timestamp()) THEN 3
+    ELSE 2 END,
+  CASE WHEN processed_at IS NULL AND (to_jsonb(record) ->> 'lease_until')::timestamptz < statement_timestamp() THEN (extract(epoch FROM (to_jsonb(record) ->> 'lease_until')::timestamptz) * 1000000)::bigint END,
+  CASE WHEN given.made < '-infinity' THEN 1 WHEN given.made > 'infinity' THEN 2 ELSE 0 END, false, CASE WHEN current_setting('synchronous_standby_names', true) <> ''
+    AND current_setting('synchronous_commit') NOT IN ('off', 'local') AND current_setting('in_hot_standby') = 'off'
+    THEN (date_part('epoch', pg_postmaster_start_time()) * 1e6)::int8 ELSE 0 END
+FROM (SELECT $3::timestamptz AS made) AS given
+LEFT JOIN "public"."txidem_messages" AS record ON message_id = $1::text AND consumer = $2::text;
+
+-- LookTimed.Quick
+SELECT CASE WHEN message_id IS NULL THEN 0
+    WHEN processed_at IS NULL THEN 1
+    WHEN txid_current_if_assigned() IS NOT NULL THEN 3
     ELSE 2 END,
   CASE WHEN processed_at IS NULL AND (to_jsonb(record) ->> 'lease_until')::timestamptz < statement_timestamp() THEN (extract(epoch FROM (to_jsonb(record) ->> 'lease_until')::timestamptz) * 1000000)::bigint END,
   CASE WHEN given.made < '-infinity' THEN 1 WHEN given.made > 'infinity' THEN 2 ELSE 0 END, false, CASE WHEN current_setting('synchronous_standby_names', true) <> ''
@@ -261,6 +274,19 @@ SELECT CASE WHEN message_id IS NULL THEN 0
 FROM (SELECT $3::timestamptz AS made) AS given
 LEFT JOIN "public"."txidem_messages" AS record ON message_id = $1::text AND consumer = $2::text;
 
+-- LookSwept.Quick
+SELECT CASE WHEN message_id IS NULL THEN 0
+    WHEN processed_at IS NULL THEN 1
+    WHEN txid_current_if_assigned() IS NOT NULL THEN 3
+    ELSE 2 END,
+  CASE WHEN processed_at IS NULL AND (to_jsonb(record) ->> 'lease_until')::timestamptz < statement_timestamp() THEN (extract(epoch FROM (to_jsonb(record) ->> 'lease_until')::timestamptz) * 1000000)::bigint END,
+  CASE WHEN given.made < '-infinity' THEN 1 WHEN given.made > 'infinity' THEN 2
+    WHEN given.made <= statement_timestamp() - make_interval(secs => 0) THEN coalesce(4 + nullif(CASE WHEN coalesce(has_table_privilege(to_regclass('"public"."txidem_messages_horizon"'), 'SELECT'), false) THEN 1 ELSE 0 END, 0), 0) ELSE 0 END, false, CASE WHEN current_setting('synchronous_standby_names', true) <> ''
+    AND current_setting('synchronous_commit') NOT IN ('off', 'local') AND current_setting('in_hot_standby') = 'off'
+    THEN (date_part('epoch', pg_postmaster_start_time()) * 1e6)::int8 ELSE 0 END
+FROM (SELECT $3::timestamptz AS made) AS given
+LEFT JOIN "public"."txidem_messages" AS record ON message_id = $1::text AND consumer = $2::text;
+
 -- LookSwept.Many
 SELECT given.id, 0, NULL::bigint,
   CASE WHEN given.made < '-infinity' THEN 1 WHEN given.made > 'infinity' THEN 2
@@ -288,9 +314,7 @@ SELECT set_config('txidem.claim', current_setting('role'), true) ||
     CASE WHEN current_setting('idle_in_transaction_session_timeout') <> '0'
       AND current_setting('idle_in_transaction_session_timeout')::interval < $1::text::interval
       THEN current_setting('idle_in_transaction_session_timeout') ELSE $1::text END, true),
-  unnest(CASE WHEN current_setting('synchronous_standby_names', true) <> ''
-    AND current_setting('synchronous_commit') NOT IN ('off', 'local')
-    THEN ARRAY[(date_part('epoch', pg_postmaster_start_time()) * 1e6)::int8, 0] ELSE ARRAY[0] END);
+  generate_series(0, CASE WHEN current_setting('synchronous_standby_names', true) <> '' THEN 1 ELSE 0 END);
 
 -- Delete
 DELETE FROM "public"."txidem_messages"

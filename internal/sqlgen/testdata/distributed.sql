@@ -18,9 +18,7 @@ claim AS (
   RETURNING set_config('lock_timeout', NULL, true)
 )
 SELECT set_config('lock_timeout', bounded.lock_timeout, true),
-  unnest(CASE WHEN current_setting('synchronous_standby_names', true) <> ''
-    AND current_setting('synchronous_commit') NOT IN ('off', 'local')
-    THEN ARRAY[1, 0] ELSE ARRAY[0] END) FROM claim, bounded
+  generate_series(0, CASE WHEN current_setting('synchronous_standby_names', true) <> '' THEN 1 ELSE 0 END) FROM claim, bounded
 WHERE EXISTS (SELECT FROM there);
 
 -- Claim.Pipeline
@@ -42,12 +40,9 @@ claim AS (
   ON CONFLICT (message_id, consumer) DO NOTHING
   RETURNING set_config('lock_timeout', NULL, true)
 )
-SELECT (CASE WHEN claimed.n = 1 THEN '1' ELSE 'txidem: not claimed, a duplicate most likely' END)::int,
-  set_config('lock_timeout', bounded.lock_timeout, true),
-  unnest(CASE WHEN current_setting('synchronous_standby_names', true) <> ''
-    AND current_setting('synchronous_commit') NOT IN ('off', 'local')
-    THEN ARRAY[1, 0] ELSE ARRAY[0] END)
-FROM (SELECT count(*) AS n FROM claim) AS claimed, bounded
+SELECT (CASE WHEN EXISTS (SELECT FROM claim) THEN left(set_config('lock_timeout', bounded.lock_timeout, true), 1)
+    ELSE 'txidem: not claimed, a duplicate most likely' END)::int,
+  generate_series(0, CASE WHEN current_setting('synchronous_standby_names', true) <> '' THEN 1 ELSE 0 END) FROM bounded
 WHERE EXISTS (SELECT FROM there);
 
 -- Claim.Many
@@ -113,9 +108,7 @@ claim AS (
   RETURNING set_config('lock_timeout', NULL, true)
 )
 SELECT set_config('lock_timeout', bounded.lock_timeout, true),
-  unnest(CASE WHEN current_setting('synchronous_standby_names', true) <> ''
-    AND current_setting('synchronous_commit') NOT IN ('off', 'local')
-    THEN ARRAY[1, 0] ELSE ARRAY[0] END) FROM claim, bounded
+  generate_series(0, CASE WHEN current_setting('synchronous_standby_names', true) <> '' THEN 1 ELSE 0 END) FROM claim, bounded
 WHERE EXISTS (SELECT FROM there);
 
 -- ClaimTimed.Pipeline
@@ -138,12 +131,9 @@ claim AS (
   ON CONFLICT (message_id, consumer) DO NOTHING
   RETURNING set_config('lock_timeout', NULL, true)
 )
-SELECT (CASE WHEN claimed.n = 1 THEN '1' ELSE 'txidem: not claimed, a duplicate most likely' END)::int,
-  set_config('lock_timeout', bounded.lock_timeout, true),
-  unnest(CASE WHEN current_setting('synchronous_standby_names', true) <> ''
-    AND current_setting('synchronous_commit') NOT IN ('off', 'local')
-    THEN ARRAY[1, 0] ELSE ARRAY[0] END)
-FROM (SELECT count(*) AS n FROM claim) AS claimed, bounded
+SELECT (CASE WHEN EXISTS (SELECT FROM claim) THEN left(set_config('lock_timeout', bounded.lock_timeout, true), 1)
+    ELSE 'txidem: not claimed, a duplicate most likely' END)::int,
+  generate_series(0, CASE WHEN current_setting('synchronous_standby_names', true) <> '' THEN 1 ELSE 0 END) FROM bounded
 WHERE EXISTS (SELECT FROM there);
 
 -- ClaimTimed.Many
@@ -221,6 +211,18 @@ SELECT CASE WHEN message_id IS NULL THEN 0
     THEN 1 ELSE 0 END
 FROM "public"."txidem_messages" AS record WHERE message_id = $1::text AND consumer = $2::text;
 
+-- Look.Quick
+SELECT CASE WHEN message_id IS NULL THEN 0
+    WHEN processed_at IS NULL THEN 1
+    WHEN txid_current_if_assigned() IS NOT NULL THEN 3
+    ELSE 2 END,
+  CASE WHEN processed_at IS NULL AND lease_until < statement_timestamp() THEN (extract(epoch FROM lease_until) * 1000000)::bigint
+    WHEN isfinite(processed_at) AND processed_at < statement_timestamp() - make_interval(secs => 2592000) THEN (extract(epoch FROM processed_at) * 1000000)::bigint END,
+  0, false, CASE WHEN current_setting('synchronous_standby_names', true) <> ''
+    AND current_setting('synchronous_commit') NOT IN ('off', 'local') AND current_setting('in_hot_standby') = 'off'
+    THEN 1 ELSE 0 END
+FROM "public"."txidem_messages" AS record WHERE message_id = $1::text AND consumer = $2::text;
+
 -- Look.Many
 SELECT message_id, CASE WHEN message_id IS NULL THEN 0
     WHEN processed_at IS NULL THEN 1
@@ -245,6 +247,19 @@ SELECT CASE WHEN message_id IS NULL THEN 0
       AND coalesce(txid_status(nullif(least(txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295),
         txid_snapshot_xmax(txid_current_snapshot())), txid_snapshot_xmax(txid_current_snapshot()))) = 'in progress',
         age(record.xmin) = 0 OR true) THEN 3
+    ELSE 2 END,
+  CASE WHEN processed_at IS NULL AND lease_until < statement_timestamp() THEN (extract(epoch FROM lease_until) * 1000000)::bigint
+    WHEN isfinite(processed_at) AND processed_at < statement_timestamp() - make_interval(secs => 2592000) THEN (extract(epoch FROM processed_at) * 1000000)::bigint END,
+  CASE WHEN given.made < statement_timestamp() - make_interval(secs => 2592000) THEN 1 WHEN given.made > statement_timestamp() + make_interval(secs => 300) THEN 2 ELSE 0 END, false, CASE WHEN current_setting('synchronous_standby_names', true) <> ''
+    AND current_setting('synchronous_commit') NOT IN ('off', 'local') AND current_setting('in_hot_standby') = 'off'
+    THEN 1 ELSE 0 END
+FROM (SELECT $3::timestamptz AS made) AS given
+LEFT JOIN "public"."txidem_messages" AS record ON message_id = $1::text AND consumer = $2::text;
+
+-- LookTimed.Quick
+SELECT CASE WHEN message_id IS NULL THEN 0
+    WHEN processed_at IS NULL THEN 1
+    WHEN txid_current_if_assigned() IS NOT NULL THEN 3
     ELSE 2 END,
   CASE WHEN processed_at IS NULL AND lease_until < statement_timestamp() THEN (extract(epoch FROM lease_until) * 1000000)::bigint
     WHEN isfinite(processed_at) AND processed_at < statement_timestamp() - make_interval(secs => 2592000) THEN (extract(epoch FROM processed_at) * 1000000)::bigint END,
@@ -291,6 +306,19 @@ SELECT CASE WHEN message_id IS NULL THEN 0
 FROM (SELECT $3::timestamptz AS made) AS given
 LEFT JOIN "public"."txidem_messages" AS record ON message_id = $1::text AND consumer = $2::text;
 
+-- LookSwept.Quick
+SELECT CASE WHEN message_id IS NULL THEN 0
+    WHEN processed_at IS NULL THEN 1
+    WHEN txid_current_if_assigned() IS NOT NULL THEN 3
+    ELSE 2 END,
+  CASE WHEN processed_at IS NULL AND lease_until < statement_timestamp() THEN (extract(epoch FROM lease_until) * 1000000)::bigint
+    WHEN isfinite(processed_at) AND processed_at < statement_timestamp() - make_interval(secs => 2592000) THEN (extract(epoch FROM processed_at) * 1000000)::bigint END,
+  CASE WHEN given.made < statement_timestamp() - make_interval(secs => 2592000) THEN 1 WHEN given.made > statement_timestamp() + make_interval(secs => 300) THEN 2 ELSE 0 END, false, CASE WHEN current_setting('synchronous_standby_names', true) <> ''
+    AND current_setting('synchronous_commit') NOT IN ('off', 'local') AND current_setting('in_hot_standby') = 'off'
+    THEN 1 ELSE 0 END
+FROM (SELECT $3::timestamptz AS made) AS given
+LEFT JOIN "public"."txidem_messages" AS record ON message_id = $1::text AND consumer = $2::text;
+
 -- LookSwept.Many
 SELECT given.id, 0, NULL::bigint,
   CASE WHEN given.made < statement_timestamp() - make_interval(secs => 2592000) THEN 1 WHEN given.made > statement_timestamp() + make_interval(secs => 300) THEN 2 ELSE 0 END, false, 0
@@ -317,9 +345,7 @@ SELECT set_config('txidem.claim', current_setting('role'), true) ||
     CASE WHEN current_setting('idle_in_transaction_session_timeout') <> '0'
       AND current_setting('idle_in_transaction_session_timeout')::interval < $1::text::interval
       THEN current_setting('idle_in_transaction_session_timeout') ELSE $1::text END, true),
-  unnest(CASE WHEN current_setting('synchronous_standby_names', true) <> ''
-    AND current_setting('synchronous_commit') NOT IN ('off', 'local')
-    THEN ARRAY[1, 0] ELSE ARRAY[0] END);
+  generate_series(0, CASE WHEN current_setting('synchronous_standby_names', true) <> '' THEN 1 ELSE 0 END);
 
 -- Delete
 DELETE FROM "public"."txidem_messages"

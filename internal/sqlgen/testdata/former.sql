@@ -20,9 +20,7 @@ claim AS (
   RETURNING 1
 )
 SELECT set_config('lock_timeout', bounded.lock_timeout, true),
-  unnest(CASE WHEN current_setting('synchronous_standby_names', true) <> ''
-    AND current_setting('synchronous_commit') NOT IN ('off', 'local')
-    THEN ARRAY[(date_part('epoch', pg_postmaster_start_time()) * 1e6)::int8, 0] ELSE ARRAY[0] END) FROM claim, bounded;
+  generate_series(0, CASE WHEN current_setting('synchronous_standby_names', true) <> '' THEN 1 ELSE 0 END) FROM claim, bounded;
 
 -- Claim.Pipeline
 WITH bounded AS MATERIALIZED (
@@ -45,12 +43,9 @@ claim AS (
   ON CONFLICT (message_id, consumer, message_time) DO NOTHING
   RETURNING 1
 )
-SELECT (CASE WHEN claimed.n = 1 THEN '1' ELSE 'txidem: not claimed, a duplicate most likely' END)::int,
-  set_config('lock_timeout', bounded.lock_timeout, true),
-  unnest(CASE WHEN current_setting('synchronous_standby_names', true) <> ''
-    AND current_setting('synchronous_commit') NOT IN ('off', 'local')
-    THEN ARRAY[(date_part('epoch', pg_postmaster_start_time()) * 1e6)::int8, 0] ELSE ARRAY[0] END)
-FROM (SELECT count(*) AS n FROM claim) AS claimed, bounded;
+SELECT (CASE WHEN EXISTS (SELECT FROM claim) THEN left(set_config('lock_timeout', bounded.lock_timeout, true), 1)
+    ELSE 'txidem: not claimed, a duplicate most likely' END)::int,
+  generate_series(0, CASE WHEN current_setting('synchronous_standby_names', true) <> '' THEN 1 ELSE 0 END) FROM bounded;
 
 -- Claim.Many
 WITH bounded AS MATERIALIZED (
@@ -127,9 +122,7 @@ claim AS (
   RETURNING 1
 )
 SELECT set_config('lock_timeout', bounded.lock_timeout, true),
-  unnest(CASE WHEN current_setting('synchronous_standby_names', true) <> ''
-    AND current_setting('synchronous_commit') NOT IN ('off', 'local')
-    THEN ARRAY[(date_part('epoch', pg_postmaster_start_time()) * 1e6)::int8, 0] ELSE ARRAY[0] END) FROM claim, bounded;
+  generate_series(0, CASE WHEN current_setting('synchronous_standby_names', true) <> '' THEN 1 ELSE 0 END) FROM claim, bounded;
 
 -- ClaimTimed.Pipeline
 WITH bounded AS MATERIALIZED (
@@ -156,12 +149,9 @@ claim AS (
   ON CONFLICT (message_id, consumer, message_time) DO NOTHING
   RETURNING 1
 )
-SELECT (CASE WHEN claimed.n = 1 THEN '1' ELSE 'txidem: not claimed, a duplicate most likely' END)::int,
-  set_config('lock_timeout', bounded.lock_timeout, true),
-  unnest(CASE WHEN current_setting('synchronous_standby_names', true) <> ''
-    AND current_setting('synchronous_commit') NOT IN ('off', 'local')
-    THEN ARRAY[(date_part('epoch', pg_postmaster_start_time()) * 1e6)::int8, 0] ELSE ARRAY[0] END)
-FROM (SELECT count(*) AS n FROM claim) AS claimed, bounded;
+SELECT (CASE WHEN EXISTS (SELECT FROM claim) THEN left(set_config('lock_timeout', bounded.lock_timeout, true), 1)
+    ELSE 'txidem: not claimed, a duplicate most likely' END)::int,
+  generate_series(0, CASE WHEN current_setting('synchronous_standby_names', true) <> '' THEN 1 ELSE 0 END) FROM bounded;
 
 -- ClaimTimed.Many
 WITH bounded AS MATERIALIZED (
@@ -281,6 +271,41 @@ FROM (SELECT $3::timestamptz AS made) AS given
 LEFT JOIN "public"."txidem_messages" AS record ON message_id = $1::text AND consumer = $2::text) AS before
 ) AS found (place, state, expired, clock, other, server) ORDER BY state = 0, place = 2 AND state = 3, expired IS NOT NULL, expired DESC, other DESC, place LIMIT 1;
 
+-- Look.Quick
+SELECT state, expired, clock, other, server FROM (
+SELECT 1, own.* FROM (SELECT CASE WHEN message_id IS NULL THEN 0
+    WHEN processed_at IS NULL THEN 1
+    WHEN txid_current_if_assigned() IS NOT NULL AND age(record.xmin) <= 0
+      AND processed_at BETWEEN now() - interval '1 hour' AND statement_timestamp() + interval '1 hour'
+      AND coalesce(txid_status(nullif(least(txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295),
+        txid_snapshot_xmax(txid_current_snapshot())), txid_snapshot_xmax(txid_current_snapshot()))) = 'in progress',
+        age(record.xmin) = 0 OR processed_at BETWEEN now() AND statement_timestamp()) THEN 3
+    ELSE 2 END,
+  CASE WHEN processed_at IS NULL AND (to_jsonb(record) ->> 'lease_until')::timestamptz < statement_timestamp() THEN (extract(epoch FROM (to_jsonb(record) ->> 'lease_until')::timestamptz) * 1000000)::bigint
+    WHEN isfinite(processed_at) AND processed_at < statement_timestamp() - make_interval(secs => 2592000) THEN (extract(epoch FROM processed_at) * 1000000)::bigint END,
+  CASE WHEN given.made < statement_timestamp() - make_interval(secs => 2592000) THEN 1 WHEN given.made > statement_timestamp() + make_interval(secs => 300) THEN 2 ELSE 0 END, false, CASE WHEN current_setting('synchronous_standby_names', true) <> ''
+    AND current_setting('synchronous_commit') NOT IN ('off', 'local') AND current_setting('in_hot_standby') = 'off'
+    THEN (date_part('epoch', pg_postmaster_start_time()) * 1e6)::int8 ELSE 0 END
+FROM (SELECT $3::timestamptz AS made) AS given
+LEFT JOIN "public"."txidem_partitions" AS record ON message_id = $1::text AND consumer = $2::text AND message_time = given.made) AS own
+UNION ALL
+SELECT 2, before.* FROM (SELECT CASE WHEN message_id IS NULL THEN 0
+    WHEN processed_at IS NULL THEN 1
+    WHEN txid_current_if_assigned() IS NOT NULL AND age(record.xmin) <= 0
+      AND processed_at BETWEEN now() - interval '1 hour' AND statement_timestamp() + interval '1 hour'
+      AND coalesce(txid_status(nullif(least(txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295),
+        txid_snapshot_xmax(txid_current_snapshot())), txid_snapshot_xmax(txid_current_snapshot()))) = 'in progress',
+        age(record.xmin) = 0 OR processed_at BETWEEN now() AND statement_timestamp()) THEN 3
+    ELSE 2 END,
+  CASE WHEN processed_at IS NULL AND (to_jsonb(record) ->> 'lease_until')::timestamptz < statement_timestamp() THEN (extract(epoch FROM (to_jsonb(record) ->> 'lease_until')::timestamptz) * 1000000)::bigint
+    WHEN isfinite(processed_at) AND processed_at < statement_timestamp() - make_interval(secs => 2592000) THEN (extract(epoch FROM processed_at) * 1000000)::bigint END,
+  CASE WHEN given.made < statement_timestamp() - make_interval(secs => 2592000) THEN 1 WHEN given.made > statement_timestamp() + make_interval(secs => 300) THEN 2 ELSE 0 END, false, CASE WHEN current_setting('synchronous_standby_names', true) <> ''
+    AND current_setting('synchronous_commit') NOT IN ('off', 'local') AND current_setting('in_hot_standby') = 'off'
+    THEN (date_part('epoch', pg_postmaster_start_time()) * 1e6)::int8 ELSE 0 END
+FROM (SELECT $3::timestamptz AS made) AS given
+LEFT JOIN "public"."txidem_messages" AS record ON message_id = $1::text AND consumer = $2::text) AS before
+) AS found (place, state, expired, clock, other, server) ORDER BY state = 0, place = 2 AND state = 3, expired IS NOT NULL, expired DESC, other DESC, place LIMIT 1;
+
 -- Look.Many
 SELECT DISTINCT ON (id) id, state, expired, clock, other, server FROM (
 SELECT 1, own.* FROM (SELECT given.id, 0, NULL::bigint,
@@ -323,6 +348,41 @@ FROM unnest($1::text[], $3::timestamptz[]) AS given (id, made) JOIN "public"."tx
 ) AS found (place, id, state, expired, clock, other, server) ORDER BY id, state = 0, place = 2 AND state = 3, expired IS NOT NULL, expired DESC, other DESC, place;
 
 -- LookTimed.One
+SELECT state, expired, clock, other, server FROM (
+SELECT 1, own.* FROM (SELECT CASE WHEN message_id IS NULL THEN 0
+    WHEN processed_at IS NULL THEN 1
+    WHEN txid_current_if_assigned() IS NOT NULL AND age(record.xmin) <= 0
+      AND processed_at BETWEEN now() - interval '1 hour' AND statement_timestamp() + interval '1 hour'
+      AND coalesce(txid_status(nullif(least(txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295),
+        txid_snapshot_xmax(txid_current_snapshot())), txid_snapshot_xmax(txid_current_snapshot()))) = 'in progress',
+        age(record.xmin) = 0 OR processed_at BETWEEN now() AND statement_timestamp()) THEN 3
+    ELSE 2 END,
+  CASE WHEN processed_at IS NULL AND (to_jsonb(record) ->> 'lease_until')::timestamptz < statement_timestamp() THEN (extract(epoch FROM (to_jsonb(record) ->> 'lease_until')::timestamptz) * 1000000)::bigint
+    WHEN isfinite(processed_at) AND processed_at < statement_timestamp() - make_interval(secs => 2592000) THEN (extract(epoch FROM processed_at) * 1000000)::bigint END,
+  CASE WHEN given.made < statement_timestamp() - make_interval(secs => 2592000) THEN 1 WHEN given.made > statement_timestamp() + make_interval(secs => 300) THEN 2 ELSE 0 END, false, CASE WHEN current_setting('synchronous_standby_names', true) <> ''
+    AND current_setting('synchronous_commit') NOT IN ('off', 'local') AND current_setting('in_hot_standby') = 'off'
+    THEN (date_part('epoch', pg_postmaster_start_time()) * 1e6)::int8 ELSE 0 END
+FROM (SELECT $3::timestamptz AS made) AS given
+LEFT JOIN "public"."txidem_partitions" AS record ON message_id = $1::text AND consumer = $2::text AND message_time = given.made) AS own
+UNION ALL
+SELECT 2, before.* FROM (SELECT CASE WHEN message_id IS NULL THEN 0
+    WHEN processed_at IS NULL THEN 1
+    WHEN txid_current_if_assigned() IS NOT NULL AND age(record.xmin) <= 0
+      AND processed_at BETWEEN now() - interval '1 hour' AND statement_timestamp() + interval '1 hour'
+      AND coalesce(txid_status(nullif(least(txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295),
+        txid_snapshot_xmax(txid_current_snapshot())), txid_snapshot_xmax(txid_current_snapshot()))) = 'in progress',
+        age(record.xmin) = 0 OR processed_at BETWEEN now() AND statement_timestamp()) THEN 3
+    ELSE 2 END,
+  CASE WHEN processed_at IS NULL AND (to_jsonb(record) ->> 'lease_until')::timestamptz < statement_timestamp() THEN (extract(epoch FROM (to_jsonb(record) ->> 'lease_until')::timestamptz) * 1000000)::bigint
+    WHEN isfinite(processed_at) AND processed_at < statement_timestamp() - make_interval(secs => 2592000) THEN (extract(epoch FROM processed_at) * 1000000)::bigint END,
+  CASE WHEN given.made < statement_timestamp() - make_interval(secs => 2592000) THEN 1 WHEN given.made > statement_timestamp() + make_interval(secs => 300) THEN 2 ELSE 0 END, false, CASE WHEN current_setting('synchronous_standby_names', true) <> ''
+    AND current_setting('synchronous_commit') NOT IN ('off', 'local') AND current_setting('in_hot_standby') = 'off'
+    THEN (date_part('epoch', pg_postmaster_start_time()) * 1e6)::int8 ELSE 0 END
+FROM (SELECT $3::timestamptz AS made) AS given
+LEFT JOIN "public"."txidem_messages" AS record ON message_id = $1::text AND consumer = $2::text) AS before
+) AS found (place, state, expired, clock, other, server) ORDER BY state = 0, place = 2 AND state = 3, expired IS NOT NULL, expired DESC, other DESC, place LIMIT 1;
+
+-- LookTimed.Quick
 SELECT state, expired, clock, other, server FROM (
 SELECT 1, own.* FROM (SELECT CASE WHEN message_id IS NULL THEN 0
     WHEN processed_at IS NULL THEN 1
@@ -435,6 +495,43 @@ FROM (SELECT $3::timestamptz AS made) AS given
 LEFT JOIN "public"."txidem_messages" AS record ON message_id = $1::text AND consumer = $2::text) AS before
 ) AS found (place, state, expired, clock, other, server) ORDER BY state = 0, place = 2 AND state = 3, expired IS NOT NULL, expired DESC, other DESC, place LIMIT 1;
 
+-- LookSwept.Quick
+SELECT state, expired, clock, other, server FROM (
+SELECT 1, own.* FROM (SELECT CASE WHEN message_id IS NULL THEN 0
+    WHEN processed_at IS NULL THEN 1
+    WHEN txid_current_if_assigned() IS NOT NULL AND age(record.xmin) <= 0
+      AND processed_at BETWEEN now() - interval '1 hour' AND statement_timestamp() + interval '1 hour'
+      AND coalesce(txid_status(nullif(least(txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295),
+        txid_snapshot_xmax(txid_current_snapshot())), txid_snapshot_xmax(txid_current_snapshot()))) = 'in progress',
+        age(record.xmin) = 0 OR processed_at BETWEEN now() AND statement_timestamp()) THEN 3
+    ELSE 2 END,
+  CASE WHEN processed_at IS NULL AND (to_jsonb(record) ->> 'lease_until')::timestamptz < statement_timestamp() THEN (extract(epoch FROM (to_jsonb(record) ->> 'lease_until')::timestamptz) * 1000000)::bigint
+    WHEN isfinite(processed_at) AND processed_at < statement_timestamp() - make_interval(secs => 2592000) THEN (extract(epoch FROM processed_at) * 1000000)::bigint END,
+  CASE WHEN given.made < statement_timestamp() - make_interval(secs => 2592000) THEN 1 WHEN given.made > statement_timestamp() + make_interval(secs => 300) THEN 2
+    WHEN given.made <= statement_timestamp() - make_interval(secs => 0) THEN coalesce(4 + nullif(CASE WHEN coalesce(has_table_privilege(to_regclass('"public"."txidem_partitions_horizon"'), 'SELECT'), false) THEN 1 ELSE 0 END + CASE WHEN coalesce(has_table_privilege(to_regclass('"public"."txidem_messages_horizon"'), 'SELECT'), false) THEN 2 ELSE 0 END, 0), 0) ELSE 0 END, false, CASE WHEN current_setting('synchronous_standby_names', true) <> ''
+    AND current_setting('synchronous_commit') NOT IN ('off', 'local') AND current_setting('in_hot_standby') = 'off'
+    THEN (date_part('epoch', pg_postmaster_start_time()) * 1e6)::int8 ELSE 0 END
+FROM (SELECT $3::timestamptz AS made) AS given
+LEFT JOIN "public"."txidem_partitions" AS record ON message_id = $1::text AND consumer = $2::text AND message_time = given.made) AS own
+UNION ALL
+SELECT 2, before.* FROM (SELECT CASE WHEN message_id IS NULL THEN 0
+    WHEN processed_at IS NULL THEN 1
+    WHEN txid_current_if_assigned() IS NOT NULL AND age(record.xmin) <= 0
+      AND processed_at BETWEEN now() - interval '1 hour' AND statement_timestamp() + interval '1 hour'
+      AND coalesce(txid_status(nullif(least(txid_current_if_assigned() + ((record.xmin::text::bigint - txid_current_if_assigned()) & 4294967295),
+        txid_snapshot_xmax(txid_current_snapshot())), txid_snapshot_xmax(txid_current_snapshot()))) = 'in progress',
+        age(record.xmin) = 0 OR processed_at BETWEEN now() AND statement_timestamp()) THEN 3
+    ELSE 2 END,
+  CASE WHEN processed_at IS NULL AND (to_jsonb(record) ->> 'lease_until')::timestamptz < statement_timestamp() THEN (extract(epoch FROM (to_jsonb(record) ->> 'lease_until')::timestamptz) * 1000000)::bigint
+    WHEN isfinite(processed_at) AND processed_at < statement_timestamp() - make_interval(secs => 2592000) THEN (extract(epoch FROM processed_at) * 1000000)::bigint END,
+  CASE WHEN given.made < statement_timestamp() - make_interval(secs => 2592000) THEN 1 WHEN given.made > statement_timestamp() + make_interval(secs => 300) THEN 2
+    WHEN given.made <= statement_timestamp() - make_interval(secs => 0) THEN coalesce(4 + nullif(CASE WHEN coalesce(has_table_privilege(to_regclass('"public"."txidem_partitions_horizon"'), 'SELECT'), false) THEN 1 ELSE 0 END + CASE WHEN coalesce(has_table_privilege(to_regclass('"public"."txidem_messages_horizon"'), 'SELECT'), false) THEN 2 ELSE 0 END, 0), 0) ELSE 0 END, false, CASE WHEN current_setting('synchronous_standby_names', true) <> ''
+    AND current_setting('synchronous_commit') NOT IN ('off', 'local') AND current_setting('in_hot_standby') = 'off'
+    THEN (date_part('epoch', pg_postmaster_start_time()) * 1e6)::int8 ELSE 0 END
+FROM (SELECT $3::timestamptz AS made) AS given
+LEFT JOIN "public"."txidem_messages" AS record ON message_id = $1::text AND consumer = $2::text) AS before
+) AS found (place, state, expired, clock, other, server) ORDER BY state = 0, place = 2 AND state = 3, expired IS NOT NULL, expired DESC, other DESC, place LIMIT 1;
+
 -- LookSwept.Many
 SELECT DISTINCT ON (id) id, state, expired, clock, other, server FROM (
 SELECT 1, own.* FROM (SELECT given.id, 0, NULL::bigint,
@@ -486,9 +583,7 @@ SELECT set_config('txidem.claim', current_setting('role'), true) ||
     CASE WHEN current_setting('idle_in_transaction_session_timeout') <> '0'
       AND current_setting('idle_in_transaction_session_timeout')::interval < $1::text::interval
       THEN current_setting('idle_in_transaction_session_timeout') ELSE $1::text END, true),
-  unnest(CASE WHEN current_setting('synchronous_standby_names', true) <> ''
-    AND current_setting('synchronous_commit') NOT IN ('off', 'local')
-    THEN ARRAY[(date_part('epoch', pg_postmaster_start_time()) * 1e6)::int8, 0] ELSE ARRAY[0] END);
+  generate_series(0, CASE WHEN current_setting('synchronous_standby_names', true) <> '' THEN 1 ELSE 0 END);
 
 -- Delete
 WITH own AS (

@@ -32,9 +32,7 @@ claim AS (
     THEN 'txidem: the record was swept during the claim' END)::int
 )
 SELECT set_config('lock_timeout', bounded.lock_timeout, true),
-  unnest(CASE WHEN current_setting('synchronous_standby_names', true) <> ''
-    AND current_setting('synchronous_commit') NOT IN ('off', 'local')
-    THEN ARRAY[(date_part('epoch', pg_postmaster_start_time()) * 1e6)::int8, 0] ELSE ARRAY[0] END) FROM claim, bounded;
+  generate_series(0, CASE WHEN current_setting('synchronous_standby_names', true) <> '' THEN 1 ELSE 0 END) FROM claim, bounded;
 
 -- Pipeline
 WITH bounded AS MATERIALIZED (
@@ -69,12 +67,9 @@ claim AS (
     AND (SELECT true FROM "public"."txidem_messages" WHERE message_id = inserted.message_id AND consumer = $2::text)
     THEN 'txidem: the record was swept during the claim' END)::int
 )
-SELECT (CASE WHEN claimed.n = 1 THEN '1' ELSE 'txidem: not claimed, a duplicate most likely' END)::int,
-  set_config('lock_timeout', bounded.lock_timeout, true),
-  unnest(CASE WHEN current_setting('synchronous_standby_names', true) <> ''
-    AND current_setting('synchronous_commit') NOT IN ('off', 'local')
-    THEN ARRAY[(date_part('epoch', pg_postmaster_start_time()) * 1e6)::int8, 0] ELSE ARRAY[0] END)
-FROM (SELECT count(*) AS n FROM claim) AS claimed, bounded;
+SELECT (CASE WHEN EXISTS (SELECT FROM claim) THEN left(set_config('lock_timeout', bounded.lock_timeout, true), 1)
+    ELSE 'txidem: not claimed, a duplicate most likely' END)::int,
+  generate_series(0, CASE WHEN current_setting('synchronous_standby_names', true) <> '' THEN 1 ELSE 0 END) FROM bounded;
 
 -- Many
 WITH bounded AS MATERIALIZED (
