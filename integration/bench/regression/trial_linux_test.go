@@ -29,7 +29,7 @@ const (
 )
 
 var (
-	scenarios  = [...]string{"Process", "Pipeline", "Process+retention"}
+	scenarios  = [...]string{"Process", "Pipeline", "Process+retention", "Process+backlog"}
 	deliveries = [...]string{"first", "duplicate"}
 )
 
