@@ -32,8 +32,8 @@ func ExampleApply() {
 		fmt.Println(report, err)
 	}
 	// Output:
-	// txidem schema migrated from version 0 to 3 <nil>
-	// txidem schema is at version 3: nothing to do <nil>
+	// txidem schema migrated from version 0 to 4 <nil>
+	// txidem schema is at version 4: nothing to do <nil>
 }
 
 // Partitions by day. Each replica does this when it starts, before the first message.
