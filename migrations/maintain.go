@@ -46,8 +46,8 @@ type MaintainOptions struct {
 	// Ahead is how long messages find their partitions without further maintenance. Default 14 days ([DefaultAhead]).
 	Ahead time.Duration
 
-	// DryRun has [Maintain] report what it would make and drop, and change nothing: for an operator who sets a retention
-	// for the first time. A transaction in the way is not foreseen. Default false.
+	// DryRun has [Maintain] report what it would make, drop and revoke, and change nothing: for an operator who sets a
+	// retention for the first time. A transaction in the way is not foreseen. Default false.
 	DryRun bool
 
 	// Observe is called after each run of [RunMaintainer], with what Maintain returned. Default: errors are logged
@@ -60,6 +60,9 @@ type MaintainReport struct {
 	Created []string        // the partitions that it has made
 	Dropped []string        // and those that it has dropped
 	Kept    []KeptPartition // those that are older than every retention, and still there
+
+	// Revoked lists the privileges removed from partitions. A dry run lists those of existing partitions only.
+	Revoked []Revocation
 }
 
 // KeptPartition is a partition that was not dropped.
@@ -77,6 +80,9 @@ func (r MaintainReport) String() string {
 	}
 	if len(kept) > 0 {
 		text += fmt.Sprintf(", %d kept (%s)", len(kept), strings.Join(kept, "; "))
+	}
+	if len(r.Revoked) > 0 {
+		text += fmt.Sprintf(", %d grants revoked", len(r.Revoked))
 	}
 	return text
 }

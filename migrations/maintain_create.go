@@ -27,18 +27,19 @@ const createAtOnce = 32
 // create makes the partitions that are missing.
 func (m *maintainer) create(ctx context.Context) error {
 	for {
-		created, err := m.createSome(ctx)
+		created, revoked, err := m.createSome(ctx)
 		if err != nil {
 			return err
 		}
 		m.report.Created = append(m.report.Created, created...)
+		m.report.Revoked = append(m.report.Revoked, revoked...)
 		if len(created) == 0 || m.o.DryRun {
 			return nil
 		}
 	}
 }
 
-func (m *maintainer) createSome(ctx context.Context) (created []string, err error) {
+func (m *maintainer) createSome(ctx context.Context) (created []string, revoked []Revocation, err error) {
 	err = m.locked(ctx, "making partitions", func(tx pgx.Tx, t table) error {
 		missing := m.missing(t)
 		if !m.o.DryRun {
@@ -47,19 +48,17 @@ func (m *maintainer) createSome(ctx context.Context) (created []string, err erro
 		for _, p := range missing {
 			created = append(created, p.name)
 		}
-		if m.o.DryRun {
-			return nil
-		}
 		if err := m.attach(ctx, tx, missing, t.owner); err != nil {
 			return err
 		}
-		return m.restrict(ctx, tx) // before default privileges on the new partitions become visible
+		revoked, err = m.restrict(ctx, tx) // before default privileges on the new partitions become visible
+		return err
 	})
-	return created, err
+	return created, revoked, err
 }
 
 func (m *maintainer) attach(ctx context.Context, tx pgx.Tx, partitions []partition, owner string) error {
-	if len(partitions) == 0 {
+	if len(partitions) == 0 || m.o.DryRun {
 		return nil
 	}
 	var text strings.Builder

@@ -30,13 +30,15 @@ func TestPartitionsAreNoMoreOpenThanTheirParent(t *testing.T) {
 		p.Exec(`GRANT ALL ON ALL TABLES IN SCHEMA public TO PUBLIC`)
 		p.maintain(day)
 		p.Exec(lockDown)
-		_, err := migrations.Maintain(t.Context(), p.Pool, p.cfg, migrations.MaintainOptions{DryRun: true})
+		would, err := migrations.Maintain(t.Context(), p.Pool, p.cfg, migrations.MaintainOptions{DryRun: true})
 		require.NoError(t, err)
 		require.Equal(t, all, p.openTo(anon, writes), "an open parent and a dry run revoke nothing")
 
 		handler := p.Begin() // an open claim does not block the revocation
 		require.NoError(t, p.claim(handler, lockDown, "ledger", 0))
-		p.maintain(day)
+		did := p.maintain(day)
+		require.Equal(t, would.Revoked, did.Revoked)
+		require.Contains(t, did.String(), "grants revoked")
 		require.NoError(t, handler.Commit(t.Context()))
 		require.Zero(t, p.openTo(anon, "SELECT, "+writes), lockDown)
 		require.Equal(t, all, p.openTo("backup", "SELECT"), "pg_dump reads partitions directly")
