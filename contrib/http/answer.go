@@ -32,10 +32,10 @@ func (a *answer) has(n note) bool {
 // outerNote says at which index outer middleware's values of a field go among the handler's. Without it they are replaced.
 func outerNote(name string, index int) note { return note(fmt.Sprintf("outer %s %d", name, index)) }
 
-// setHeader stores the handler's changes to the header, without the values that outer middleware had set before. For each
-// field that the handler extended, it returns the outer values that the handler kept.
-func (a *answer) setHeader(before, after http.Header) (kept http.Header) {
-	a.Header, kept = http.Header{}, http.Header{}
+// setHeader stores the handler's changes to the header: the values that it added to a field, or the whole field if it removed
+// a value of outer middleware.
+func (a *answer) setHeader(before, after http.Header) {
+	a.Header = http.Header{}
 	for name := range before {
 		if _, found := after[name]; !found {
 			a.Header[name] = nil
@@ -46,16 +46,27 @@ func (a *answer) setHeader(before, after http.Header) (kept http.Header) {
 		if slices.Equal(values, outer) {
 			continue
 		}
-		isOuter := func(value string) bool { return slices.Contains(outer, value) }
-		a.setField(name, slices.DeleteFunc(slices.Clone(values), isOuter))
-		if index := slices.IndexFunc(values, isOuter); index >= 0 {
-			a.add(outerNote(name, index))
-			kept[name] = slices.DeleteFunc(slices.Clone(values), func(value string) bool { return !isOuter(value) })
+		own, extended := without(values, outer)
+		a.setField(name, own)
+		if extended {
+			a.add(outerNote(name, slices.IndexFunc(values, func(value string) bool { return slices.Contains(outer, value) })))
 		} else if len(outer) == 0 && (name == "Set-Cookie" || name == "Vary") { // middleware adds these to some responses only
 			a.add(outerNote(name, 0))
 		}
 	}
-	return kept
+}
+
+// without returns a copy of values. If they include every outer value, it omits those and reports whether there were any.
+func without(values, outer []string) (own []string, extended bool) {
+	own = slices.Clone(values)
+	for _, value := range outer {
+		i := slices.Index(own, value)
+		if i < 0 {
+			return slices.Clone(values), false
+		}
+		own = slices.Delete(own, i, i+1)
+	}
+	return own, len(outer) > 0
 }
 
 func (a *answer) setField(name string, values []string) {

@@ -7,7 +7,6 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"hash"
-	"reflect"
 )
 
 // identify sets the fingerprint, a hash of the method, target and body. Where outer middleware has consumed the body, the
@@ -48,19 +47,11 @@ func (c *call) hasMultipartForm() bool {
 func (c *call) consumed() bool {
 	blank := len(bytes.TrimSpace(c.body)) == 0 // a JSON decoder can leave the final newline
 	if c.r.ContentLength < 0 {
+		if received, known := receivedData(c.r.Body); known && len(c.body) == 0 {
+			return received
+		}
 		streamed := c.r.MultipartForm != nil && !c.hasMultipartForm() // set by Request.MultipartReader
 		return streamed || blank && c.r.Header.Get("Content-Type") != ""
 	}
-	return int64(len(c.body)) < c.r.ContentLength && (blank || c.hasServerBody())
-}
-
-// hasServerBody reports whether the body is still the server's own reader. One that middleware has substituted, to decompress
-// it for example, can be complete although it is shorter than ContentLength.
-func (c *call) hasServerBody() bool {
-	switch reflect.TypeOf(c.r.Body).String() {
-	case "*http.body", "*http.expectContinueReader", "*http.http2requestBody", "*http2.requestBody":
-		return true
-	default:
-		return false
-	}
+	return int64(len(c.body)) < c.r.ContentLength && (blank || isServerBody(c.r.Body))
 }

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"net/http"
 
 	"github.com/jackc/pgx/v5"
@@ -28,7 +27,8 @@ type Config struct {
 	Scope func(*http.Request) string
 
 	// MaxBody is the length of the longest body of a request, in bytes: it is read before the handler runs, since it is a
-	// part of what makes a request the same. A longer one is refused with 413. Default 1 MB ([DefaultMaxBody]).
+	// part of what makes a request the same. A longer one is refused with 413. It does not apply to a form that outer
+	// middleware has parsed. Default 1 MB ([DefaultMaxBody]).
 	MaxBody int64
 }
 
@@ -106,18 +106,15 @@ func (m *Middleware) Handle(h Handler) http.HandlerFunc {
 // process returns the answer that is stored for a request. outside is the header as it was before h.
 func (m *Middleware) process(outside http.Header, c *call, h Handler) (answer, txidem.Outcome, error) {
 	var last answer
-	var kept http.Header
 	run := func(ctx context.Context, tx pgx.Tx) (_ answer, err error) {
 		rec := record(outside)
 		last, err = rec.end(h(rec, c.request(ctx), tx))
-		kept = rec.kept
 		if err == nil && c.parts != nil {
 			last.add(c.partsNote())
 		}
 		return last, err
 	}
 	given, outcome, err := txidem.ProcessResult(c.r.Context(), m.guard, c.id, run, c.options()...)
-	maps.Copy(outside, kept)
 	if errors.Is(err, txidem.ErrTxAborted) {
 		err = &failure{answer: last, err: err} // h knew that a statement had failed, answered to it, and returned nil
 	}

@@ -39,7 +39,7 @@ var (
 	unverifiedRetry = problem{
 		Status: usedKey.Status, Title: usedKey.Title,
 		Detail: "A request was processed under this key. The server cannot tell whether this is the same one, because its " +
-			"middleware consumed the body.",
+			"middleware consumed the body. A new key would process it again.",
 	}
 	outstanding = problem{
 		Status: http.StatusConflict, Title: "A request is outstanding for this Idempotency-Key",

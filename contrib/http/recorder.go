@@ -20,7 +20,6 @@ var (
 // recorder is the http.ResponseWriter of one run of a handler.
 type recorder struct {
 	before  http.Header // what was set outside
-	kept    http.Header // the outer values that remain in the fields that the handler extended
 	header  http.Header
 	answer  answer // without a Status: not begun
 	tooLong bool
@@ -40,7 +39,7 @@ func (rec *recorder) WriteHeader(status int) {
 	}
 	if rec.answer.Status == 0 && status >= 200 {
 		rec.answer.Status = status
-		rec.kept = rec.answer.setHeader(rec.before, rec.header)
+		rec.answer.setHeader(rec.before, rec.header)
 	}
 }
 

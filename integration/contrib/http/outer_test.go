@@ -196,3 +196,51 @@ func TestOuterHeadersAreNotReplayed(t *testing.T) {
 		}
 	}
 }
+
+func TestRemovedOuterValuesStayRemoved(t *testing.T) {
+	t.Parallel()
+	server := newShop(t).behind(func(w http.ResponseWriter, _ *http.Request) {
+		w.Header()["Set-Cookie"] = []string{"s=1", "k=1"}
+		w.Header().Set("Repeated", "a")
+	}, func(w http.ResponseWriter, _ *http.Request, _ pgx.Tx) error {
+		w.Header().Set("Set-Cookie", "k=1")
+		w.Header().Add("Repeated", "a")
+		return nil
+	})
+	for range 2 {
+		got := post(t, server, "k", "").header
+		assert.Equal(t, []string{"k=1"}, got["Set-Cookie"])
+		assert.Equal(t, []string{"a", "a"}, got["Repeated"])
+	}
+}
+
+func TestEmptyBodyOfUnknownLength(t *testing.T) {
+	t.Parallel()
+	s := newShop(t)
+	for name, outer := range map[string]http.HandlerFunc{
+		"unread":  func(http.ResponseWriter, *http.Request) {},
+		"drained": func(_ http.ResponseWriter, r *http.Request) { _, _ = io.Copy(io.Discard, r.Body) },
+		"exact":   func(_ http.ResponseWriter, r *http.Request) { _, _ = io.CopyN(io.Discard, r.Body, 3) },
+		"limited": func(w http.ResponseWriter, r *http.Request) { r.Body = http.MaxBytesReader(w, r.Body, 10) },
+		"restored": func(_ http.ResponseWriter, r *http.Request) {
+			body, _ := io.ReadAll(r.Body)
+			r.Body, r.ContentLength = io.NopCloser(strings.NewReader(string(body))), int64(len(body))
+		},
+	} {
+		http1 := s.behind(func(w http.ResponseWriter, r *http.Request) {
+			assert.Negative(t, r.ContentLength)
+			outer(w, r)
+		}, charge)
+		http2 := httptest.NewUnstartedServer(http1.Config.Handler)
+		http2.EnableHTTP2 = true
+		http2.StartTLS()
+		t.Cleanup(http2.Close)
+		for version, server := range map[string]*httptest.Server{"1": http1, "2": http2} {
+			key, empty := name+version, payload{"application/json", "", true}
+			require.Equal(t, http.StatusCreated, empty.post(t, server, key).status, key)
+			require.True(t, empty.post(t, server, key).replayed(), key)
+			requireUsedKey(t, payload{"application/json", "[5]", true}.post(t, server, key))
+			requireUsedKey(t, payload{"", "[5]", true}.post(t, server, key))
+		}
+	}
+}
