@@ -39,6 +39,7 @@ func TestMalformedDSN(t *testing.T) {
 	for _, dsn := range []string{
 		"pgx5://app:s3cret@127.0.0.1/db", " postgres" + rest, `"postgres` + rest + `"`, "DATABASE_URL=postgres" + rest,
 		"jdbc:postgresql://127.0.0.1/db?password=s3cret", "Host=127.0.0.1;Password=s3cret", "user= password=s3cret",
+		"postgres://pw%3As3cret@/db", "postgres://pw;s3cret@/db", "pasword=s3cret", "hots=127.0.0.1",
 	} {
 		lines = append(lines, []string{"stats", "--dsn", dsn})
 	}
@@ -51,6 +52,11 @@ func TestMalformedDSN(t *testing.T) {
 	require.Zero(t, connections.Load())
 	cli.fails(t, 4, []string{"stats"})
 	require.Positive(t, connections.Load(), "the decoy is the default server")
+
+	cli.env = append(cli.env, "PGPASSWORD=x&user=1")
+	r := cli.run(t, "stats", "--dsn", "postgres://pw%3As3cret@/db")
+	assert.Equal(t, 4, r.code, "with a password, the user name may be valid")
+	assert.NotContains(t, r.errOut, "s3cret")
 }
 
 func TestTerminalEscapes(t *testing.T) {

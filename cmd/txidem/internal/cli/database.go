@@ -85,6 +85,7 @@ func (d *database) connect(ctx context.Context, config *pgxpool.Config) (*pgxpoo
 			err = fmt.Errorf("no answer within %s, as from a wrong address, or a pooler without a free connection: %w",
 				connectLimit, err)
 		}
+		err = cmp.Or(ctx.Err(), parse.RedactUser(err, config.ConnConfig.User))
 		return nil, fail(Unreachable, "no connection to the database of %s: %w", name, err)
 	}
 	return pool, nil

@@ -3,7 +3,6 @@ package parse
 import (
 	"errors"
 	"io/fs"
-	"maps"
 	"regexp"
 	"slices"
 	"strings"
@@ -19,8 +18,10 @@ var (
 	errSyntax = errors.New("check its settings, and write the special characters of a password as %XX in a URL, or quote it")
 	errAtSign = errors.New("it has an @ in an unexpected place: in a password or name, write @ as %40 and / as %2F")
 	errKey    = errors.New("it has an unknown keyword: use host, port, dbname, user, password and sslmode, in lower case")
-	errValue  = errors.New("one setting runs into another: look for an empty value, a line break, or a wrong separator " +
-		"(spaces between key=value pairs, & in a URL)")
+	errUser   = errors.New("its user name seems to contain the password: separate them with a plain colon, or write a name " +
+		"that contains : or ; as ?user=name")
+	errValue = errors.New("one setting runs into another: look for an empty value, a line break, or a wrong separator " +
+		"(spaces between key=value pairs, & in a URL); quote or escape a value that is meant that way")
 )
 
 var (
@@ -28,11 +29,10 @@ var (
 	postgresURL = regexp.MustCompile(`(?s)^(postgres(?:ql)?://)(?:([^:@/]*)(:[^@/]*)?@)?([^?]*)(?:\?(.*))?$`)
 	otherURL    = regexp.MustCompile(`^[^=]*:/`)
 
-	settingName = regexp.MustCompile(`^[\pL_][\pL\d_$.]*$`)
+	// evidentHost matches a URL's host that cannot be mistaken for a user name and the start of a password.
+	evidentHost = regexp.MustCompile(`^(localhost|\d+(\.\d+){3}|\[.*\])(:\d+)?$|:[56]432$`)
 
-	// foreignKeyword matches what other drivers call the connection keywords. None of them is a server setting.
-	foreignKeyword = regexp.MustCompile(
-		`(?i)^(pg)?(host(name|addr)?|server|addr(ess)?|port|db(name)?|database|user(name)?|uid|pass(word|wd)?|pwd|sslmode)$`)
+	escapedCharacter = regexp.MustCompile(`(?s)\\.`)
 
 	// swallowed matches a value that contains another setting, or a whole URL.
 	swallowed = regexp.MustCompile(`(?i)(^|[\s;,&?])(host|port|dbname|user|password|pwd)=|postgres(ql)?://|://[^/]*:.*@`)
@@ -46,8 +46,9 @@ func IsURL(text string) bool { return postgresURL.MatchString(text) }
 // It is stricter than pgx, which takes any unknown key for a server setting. To pgx, pgx5://app:secret@db?sslmode=disable is
 // one such pair without a host, which it sends to the default server.
 func DSN(text string) (*pgxpool.Config, error) {
-	switch url := postgresURL.FindStringSubmatch(text); {
-	case url != nil && strings.Contains(url[4], "@"):
+	url := postgresURL.FindStringSubmatch(text)
+	switch {
+	case url != nil && strayAtSign(url[2], url[3], url[4]):
 		return nil, errAtSign
 	case url == nil && otherURL.MatchString(text):
 		return nil, errScheme
@@ -61,14 +62,48 @@ func DSN(text string) (*pgxpool.Config, error) {
 		return nil, file
 	case err != nil:
 		return nil, errSyntax
+	case url != nil && url[2] != "" && config.ConnConfig.Password == "" && strings.ContainsAny(config.ConnConfig.User, userSeparators):
+		return nil, errUser
+	case slices.ContainsFunc(rawPairs(text), runsOn):
+		return nil, errValue
 	default:
 		return config, checkSettings(&config.ConnConfig.Config)
 	}
 }
 
+// strayAtSign reports whether an @ in a URL's hosts or path may end a password, rather than belong to the database name.
+func strayAtSign(user, password, address string) bool {
+	hosts, database, _ := strings.Cut(address, "/")
+	switch {
+	case !strings.Contains(address, "@"):
+		return false
+	case strings.Contains(hosts, "@") || strings.ContainsAny(database, "/:"):
+		return true
+	case user != "" && strings.ContainsAny(hosts, ".:"):
+		return false
+	default:
+		return strings.Contains(password+hosts, ":") && !evidentHost.MatchString(hosts)
+	}
+}
+
+// rawPairs returns the key=value pairs of a connection string as they were written.
+func rawPairs(dsn string) []string {
+	if url := postgresURL.FindStringSubmatch(dsn); url != nil {
+		return strings.Split(url[5], "&")
+	}
+	return keywordPair.FindAllString(dsn, -1)
+}
+
+// runsOn reports whether the value of a raw pair contains another setting that is neither quoted nor escaped.
+func runsOn(pair string) bool {
+	_, value, _ := strings.Cut(pair, "=")
+	return !strings.HasPrefix(strings.TrimSpace(value), "'") && swallowed.MatchString(escapedCharacter.ReplaceAllString(value, "_"))
+}
+
+// checkSettings checks the keys, and the values that connection errors print.
 func checkSettings(c *pgconn.Config) error {
 	for key := range c.RuntimeParams {
-		if !settingName.MatchString(key) || foreignKeyword.MatchString(key) {
+		if !isServerSetting(key) {
 			return errKey
 		}
 	}
@@ -77,8 +112,7 @@ func checkSettings(c *pgconn.Config) error {
 		hosts = append(hosts, fallback.Host)
 	}
 	names := append([]string{c.User, c.Database}, hosts...)
-	values := slices.AppendSeq(append([]string{c.Password}, names...), maps.Values(c.RuntimeParams))
-	if slices.ContainsFunc(values, swallowed.MatchString) || slices.ContainsFunc(hosts, malformedHost) ||
+	if slices.ContainsFunc(names, swallowed.MatchString) || slices.ContainsFunc(hosts, malformedHost) ||
 		strings.ContainsFunc(strings.Join(names, ""), unicode.IsControl) {
 		return errValue
 	}

@@ -65,7 +65,8 @@ func multiply(number string, unit time.Duration) (time.Duration, bool) {
 }
 
 // Ambiguous reports whether the unit m in a valid duration could have been meant as months, and returns the two explicit
-// spellings. It could not next to hours or seconds (1h30m), or where the minutes amount to a day or more (43200m).
+// spellings. It could not next to hours or seconds (1h30m), after days or weeks (1d30m), or where the minutes amount to a day
+// or more (43200m).
 func Ambiguous(text string) (minutes, months string, ambiguous bool) {
 	for _, match := range term.FindAllStringSubmatch(text, -1) {
 		number, unit := match[1], match[2]
@@ -73,7 +74,7 @@ func Ambiguous(text string) (minutes, months string, ambiguous bool) {
 		switch {
 		case unit == "m" && d > 0 && d < day:
 			minutes, months, ambiguous = minutes+number+"min", months+number+"mo", true
-		case units[unit] < day:
+		case units[unit] < day, units[unit] < month && !ambiguous:
 			return "", "", false
 		default:
 			minutes, months = minutes+number+unit, months+number+unit

@@ -27,6 +27,7 @@ func TestAmbiguous(t *testing.T) {
 	t.Parallel()
 	for text, want := range map[string]bool{
 		"12m": true, "12 m": true, "1y6m": true, "12min": false, "12m0s": false, "1h30m": false, "43200m": false, "0m": false, "1d": false,
+		"1d30m": false, "1w30m": false, "6m15d": true,
 	} {
 		if _, _, got := Ambiguous(text); got != want {
 			t.Errorf("Ambiguous(%q) = %t", text, got)
@@ -61,6 +62,9 @@ func TestMalformedDSN(t *testing.T) {
 		"postgres://app:s3cret@db/shop\r", "host=db;password=s3cret", "host=db,password=s3cret", "host=app:s3cret@db",
 		"server=db password=s3cret", "host=db pwd=s3cret", "PGHOST=db PGPASSWORD=s3cret", "password= host=db",
 		"dbname=postgres://app:s3cret@db", "host=db sslrootcert=/none;password=s3cret", `"host=db password=s3cret"`,
+		"postgres://app:1234/s3cret@db", "postgres://app:p@ss/s3cret@db", "postgres://app:p@s.s/s3cret@db/shop",
+		"postgres://db?application_name=a;password=s3cret", "application_name= password=s3cret", "password=s3cret;host=db",
+		"postgres://db?passwrod=s3cret", "db_name=shop", "usr=app", "prot=1", "ssl_mode=require",
 	} {
 		if _, err := DSN(text); err == nil || strings.Contains(err.Error(), "s3cret") {
 			t.Errorf("DSN(%q): %v", text, err)
@@ -81,6 +85,21 @@ func TestValidDSNWithoutPassword(t *testing.T) {
 		}
 		if got, removed := WithoutPassword(text); got != want || !removed {
 			t.Errorf("WithoutPassword(%q) = %q, %t", text, got, removed)
+		}
+	}
+}
+
+func TestUnusualValidDSN(t *testing.T) {
+	t.Parallel()
+	for _, text := range []string{
+		"postgres://127.0.0.1:40123/d@b", "postgres://[::1]:1/d@b", "postgres://db/d@b", "postgres://db:5432/d@b",
+		"postgres://app:pw@db:1/d@b?sslmode=disable", "postgres://app:pw@db.example/d@b", "postgres:///d@b",
+		"application_name='cron host=web1'", `application_name=cron\ host=web1`, "postgres://db?application_name=cron%20host%3Dweb1",
+		"password='a;pwd=b'", `password=x\&user=1`, "postgres://app:a;pwd=b@db", "postgres://db?password=x%26user%3D1",
+		"postgres://IAM%3Aapp:pw@db", "postgres://db?user=a:b", "role=app jit=off geqo=off seed=0 my.host=a connect_timeout=1",
+	} {
+		if _, err := DSN(text); err != nil {
+			t.Errorf("DSN(%q): %v", text, err)
 		}
 	}
 }

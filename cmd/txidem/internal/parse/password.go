@@ -1,6 +1,7 @@
 package parse
 
 import (
+	"errors"
 	"net/url"
 	"regexp"
 	"slices"
@@ -13,10 +14,10 @@ var keywordPair = regexp.MustCompile(`(?s)[^\s=]+\s*=\s*('(\\.|[^'\\])*'|(\\.|\S
 func WithoutPassword(dsn string) (rest string, removed bool) {
 	match := postgresURL.FindStringSubmatch(dsn)
 	if match == nil {
-		return withoutSecrets(keywordPair.FindAllString(dsn, -1), " ")
+		return withoutSecrets(rawPairs(dsn), " ")
 	}
 	scheme, user, password, address := match[1], match[2], match[3], match[4]
-	query, removed := withoutSecrets(strings.Split(match[5], "&"), "&")
+	query, removed := withoutSecrets(rawPairs(dsn), "&")
 	if user+password != "" {
 		user += "@"
 	}
@@ -43,4 +44,18 @@ var (
 // Redact masks the passwords of any connection strings in a message, such as one that was given to the wrong flag.
 func Redact(message string) string {
 	return keywordPassword.ReplaceAllString(urlPassword.ReplaceAllString(message, "${1}xxxxx@"), "${1}xxxxx")
+}
+
+// userSeparators in a user name suggest that a password follows.
+const userSeparators = ":;"
+
+// RedactUser masks the part of the user name in a connection error that may be a password.
+func RedactUser(err error, user string) error {
+	i := strings.IndexAny(user, userSeparators)
+	if i < 0 {
+		return err
+	}
+	const serverLimit = 63 // PostgreSQL truncates longer names
+	masked := user[:i+1] + "xxxxx"
+	return errors.New(strings.NewReplacer(user, masked, user[:min(len(user), serverLimit)], masked).Replace(err.Error()))
 }
