@@ -125,7 +125,10 @@ func TestMisspeltConsumer(t *testing.T) {
 	cli.rejects(t, 0, "sweep --retention ledger=30d,emial=30d", "warning", "no record of emial", `"email"`)
 	cli.fails(t, 0, strings.Fields("seen --consumer email --retention emial=30d id"), "warning")
 	cli.ok(t, "migrate", "up", "--table", "parts", "--partition-by", "month")
-	cli.rejects(t, 5, "import --table parts --former txidem_messages --id-time ulid --consumer emial --retention emial=1d", "emial")
+	cli.rejects(t, 0, "import --table parts --former txidem_messages --id-time ulid --consumer emial --retention emial=1d",
+		"warning", "emial")
+	cli.rejects(t, 5, "sweep --retention emial=30d,ledger=0", `"email"`)
+	assert.NotContains(t, cli.run(t, "sweep", "--retention", "email=300d,ledger=0,idle=30d").errOut, "ledger")
 }
 
 func TestTimesFromPsql(t *testing.T) {

@@ -63,7 +63,9 @@ func TestSuggestedMigrationsForAnotherTool(t *testing.T) {
 		on(db).downTo(t, version)
 		alter(t, pool, `DROP TABLE txidem_messages_migrations`)
 		on(db).requireFindings(t, []string{"advice migrations"})
-		alter(t, pool, on(db).paste(t))
+		printed := on(db).paste(t)
+		assert.Contains(t, printed, "0004_txidem_horizon")
+		alter(t, pool, printed)
 		on(db).requireSilence(t)
 	}
 }
@@ -73,7 +75,11 @@ func TestSuggestedMaintenanceRuns(t *testing.T) {
 	db, _ := migrated(t, &migrations.Config{PartitionBy: migrations.Week})
 	cli := on(db)
 	retention := []string{"--retention", "\"it's,\x1b=40d\""}
-	cli.paste(t, retention...)
+	weekly := call{env: append(on(db).env, "TXIDEM_PARTITION_BY=week")}
+	assert.Regexp(t, `ASSUMED: --partition-by week.*\n +txidem maintain`, cli.run(t, "doctor").out)
+	assert.Contains(t, cli.paste(t, retention...), "would be made", "the interval is unknown")
+	assert.Contains(t, weekly.paste(t), "would be made", "the retention is unknown")
+	weekly.paste(t, retention...)
 	cli.requireSilence(t, retention...)
 
 	cli.env = append(cli.env, "TXIDEM_TABLE=daily")

@@ -14,7 +14,7 @@ func TestDoctorOfExposedTables(t *testing.T) {
 	p.requireSilence(t)
 	for _, grant := range []string{
 		`ALL ON txidem_messages TO anon`, `DELETE ON txidem_messages TO PUBLIC`, `SELECT (result) ON txidem_messages TO anon`,
-		`UPDATE ON txidem_messages_horizon TO anon`,
+		`UPDATE ON txidem_messages_horizon TO anon`, `DELETE ON txidem_messages_migrations TO anon`,
 	} {
 		alter(t, p.pool, `GRANT `+grant)
 		p.cure(t, p.pool, "advice exposed")
@@ -52,8 +52,10 @@ func TestDoctorOfTheHorizon(t *testing.T) {
 	l := newLedger(t)
 	app := newRole(t, l.db, l.pool)
 	alter(t, l.pool, `GRANT ALL ON txidem_messages TO `+app.role)
+	app.rejects(t, 0, "sweep --retention ledger=1d", "warning", "cannot advance")
 	app.cure(t, l.pool, "advice horizon_privileges")
 	alter(t, l.pool, `ALTER TABLE txidem_messages_horizon ENABLE ROW LEVEL SECURITY`)
+	app.rejects(t, 0, "sweep --retention ledger=1d", "warning", "cannot advance")
 	app.cure(t, l.pool, "advice horizon_privileges")
 
 	l.processed(t, 2*day, "old")

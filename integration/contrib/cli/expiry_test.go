@@ -33,10 +33,13 @@ func TestPlainYear(t *testing.T) {
 	assert.JSONEq(t, `{"dry_run": true, "consumers": [
 		{"consumer": "email", "removed": 0, "busy": false, "cutoff": "TIME", "no_records": true},
 		{"consumer": "ledger", "removed": 2, "busy": false, "cutoff": "TIME"}]}`,
-		times.ReplaceAllString(cli.ok(t, "sweep", "--dry-run", "--json"), "TIME"))
+		times.ReplaceAllString(cli.run(t, "sweep", "--dry-run", "--json").out, "TIME"))
 	assert.Equal(t, []string{"a", "b", "c"}, l.records(t))
-	assert.Equal(t, "email: 0 records removed\n  cutoff: TIME\n  the table has no record of \"email\": is the name right?\n"+
-		"ledger: 2 records removed\n  cutoff: TIME\n", times.ReplaceAllString(cli.ok(t, "sweep"), "TIME"))
+	r := cli.run(t, "sweep")
+	assert.Zero(t, r.code)
+	assert.Equal(t, "email: 0 records removed\n  cutoff: TIME\nledger: 2 records removed\n  cutoff: TIME\n",
+		times.ReplaceAllString(r.out, "TIME"))
+	assert.Contains(t, r.errOut, "no record of email: is the name right?")
 	assert.Equal(t, []string{"c"}, l.records(t))
 }
 

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"strconv"
 	"strings"
 	"testing"
 
@@ -48,17 +49,19 @@ func TestSeenAndReplayCheckReadLists(t *testing.T) {
 func TestPaddedAndQuotedIDs(t *testing.T) {
 	t.Parallel()
 	l := newLedger(t)
-	l.processed(t, 0, "a", "b", `c"d`, " b", "é")
+	l.processed(t, 0, "a", "b", `c"d`, " b", "é", "x,y")
 	for _, list := range []string{
 		" message_id \n------------\n a\n(1 row)\n", " a  | ledger", `"a"`, "'a',", `"c""d"`, `  "c\"d",`, "“a”", "a\u00a0",
-		"\ufeffa", "a;", "1,a,ledger", "a\tledger", `="a"`, `["a"]`, "e\u0301", "\x1b[01;31ma\x1b[m",
+		"\ufeffa", "a;", "1,a,ledger", "a\tledger", `="a"`, `["a"]`, "e\u0301", "\x1b[01;31ma\x1b[m", "a|7", "7|a", "x,y|7",
 	} {
 		l.reading("b\n"+list).fails(t, 2, []string{"forget", "-"}, "only after trimming or unquoting")
 	}
-	for _, command := range listCommands {
-		l.reading("").fails(t, 2, []string{command, "a\r"}, `"a\r" matches`, `as "a"`)
+	for command, code := range map[string]int{"seen": 1, "replay-check": 0, "forget": 0} {
+		for _, id := range []string{"a\r", "a,refund", "a;2", "a|7"} {
+			l.reading("").fails(t, code, []string{command, id}, "warning", strconv.Quote(id)+" matches", `as "a"`)
+		}
 	}
-	assert.Len(t, l.records(t), 5)
+	assert.Len(t, l.records(t), 6)
 	assert.Equal(t, " a: no record\n", l.reading("").ok(t, "forget", "--verbatim", " a"))
 	assert.Equal(t, " b: forgotten\n", l.reading("").ok(t, "forget", " b"), "an exact match is no mistake")
 }

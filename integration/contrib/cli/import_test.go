@@ -81,7 +81,22 @@ func TestImportOfThePHPTable(t *testing.T) {
 	}
 	assert.Equal(t, result{code: 1, out: "2 records copied, 1 left\n"}, cli.run(t, args...))
 	assert.False(t, l.process(t, "a"))
+	l.process(t, "new")
+	assert.Regexp(t, `ledger +3 +0.1 +1 +1 +1 +1 `, cli.ok(t, "stats"), "imported records are not recent")
+	cli.rejects(t, 5, "migrate up --babelqueue --table bq_idempotency", "PHP store")
+	cli.rejects(t, 5, "migrate down --babelqueue --table bq_idempotency --drop-records", "PHP store")
 	for _, command := range []string{"doctor", "stats", "sweep"} {
 		cli.fails(t, 5, []string{command, "--table", "bq_idempotency"}, "PHP store", "txidem import")
+	}
+}
+
+func TestImportBetweenUnsupportedLayouts(t *testing.T) {
+	t.Parallel()
+	cli := newLedger(t).reading("")
+	cli.ok(t, "migrate", "up", "--table", "plain")
+	cli.ok(t, "migrate", "up", "--table", "bq", "--babelqueue")
+	cli.ok(t, "migrate", "up", "--table", "parts", "--partition-by", "month")
+	for _, tables := range []string{"--former plain", "--former parts", "--former bq --table parts --id-time ulid"} {
+		cli.rejects(t, 3, "import --retention ledger=30d "+tables, "cannot import")
 	}
 }

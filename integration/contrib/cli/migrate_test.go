@@ -48,3 +48,15 @@ func TestMigrateUpWarnsOfASkippedStep(t *testing.T) {
 	alter(t, pool, `REVOKE CREATE ON SCHEMA public FROM PUBLIC`, `GRANT SELECT ON txidem_messages_migrations TO `+app.role)
 	app.fails(t, 0, []string{"migrate", "up"}, "warning", "42501")
 }
+
+func TestStatusListsOptionalStepsSeparately(t *testing.T) {
+	t.Parallel()
+	db, _ := migrated(t, nil)
+	cli := on(db)
+	cli.downTo(t, 3)
+	assert.Regexp(t, `up to date\noptional.*0004_horizon`, cli.ok(t, "migrate", "status"))
+	cli.downTo(t, 2)
+	status := cli.object(t, 1, "migrate", "status")
+	assert.Equal(t, []any{"0003_leases"}, status["pending"])
+	assert.Equal(t, []any{"0004_horizon"}, status["optional"])
+}

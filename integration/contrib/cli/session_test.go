@@ -30,8 +30,8 @@ func (l *ledger) with(t *testing.T, change func(u *url.URL, q url.Values)) call 
 	return call{env: []string{"TXIDEM_DSN=" + u.String()}}
 }
 
-// everything runs each command that needs no more rights than a service.
-func (l *ledger) everything(t *testing.T, cli call) {
+// everything runs each command that needs no more rights than a service. sweep may warn only if sweepWarns is given.
+func (l *ledger) everything(t *testing.T, cli call, sweepWarns ...string) {
 	t.Helper()
 	l.process(t, "id")
 	l.processed(t, 40*day, "old")
@@ -41,7 +41,13 @@ func (l *ledger) everything(t *testing.T, cli call) {
 	assert.Equal(t, "duplicate", cli.object(t, 1, "replay-check", "id")["verdict"])
 	assert.Equal(t, "ledger: 2 records would be removed\n", cli.ok(t,
 		"forget", "--dry-run", "--processed-from", "2020-01-31T12:00:00Z", "--processed-to", "2120-01-31T12:00:00Z"))
-	assert.Regexp(t, `^ledger: 1 record removed\n  cutoff: \S+Z\n$`, cli.ok(t, "sweep"))
+	swept := cli.run(t, "sweep")
+	assert.Zero(t, swept.code)
+	assert.Equal(t, len(sweepWarns), strings.Count(swept.errOut, "\n"), swept.errOut)
+	for _, warning := range sweepWarns {
+		assert.Contains(t, swept.errOut, warning)
+	}
+	assert.Regexp(t, `^ledger: 1 record removed\n  cutoff: \S+Z\n$`, swept.out)
 	assert.Equal(t, "id: forgotten\n", cli.ok(t, "forget", "id"))
 	cli.ok(t, "migrate", "status")
 }
@@ -95,7 +101,7 @@ func TestRightsOfAService(t *testing.T) {
 		GRANT SELECT, INSERT, UPDATE, DELETE ON txidem_messages TO `+role+`; GRANT SELECT ON txidem_messages_migrations TO `+role)
 	t.Cleanup(func() { _, _ = l.pool.Exec(context.Background(), `DROP OWNED BY `+role+`; DROP ROLE `+role) })
 	cli := l.with(t, func(u *url.URL, _ url.Values) { u.User = url.UserPassword(role, "service") })
-	l.everything(t, cli)
+	l.everything(t, cli, "cannot advance")
 
 	r := cli.run(t, "migrate", "down")
 	assert.Equal(t, 3, r.code)

@@ -123,6 +123,9 @@ func (f findings) text(w *printer) {
 // printFinding prints a finding, with each statement and command on a line of its own.
 func printFinding(w *printer, prefix string, f doctor.Finding) {
 	w.linef("%s%s %s: %s", prefix, f.Severity, f.Name, f.Text)
+	if f.Assumed != "" {
+		w.linef("  ASSUMED: %s", f.Assumed)
+	}
 	for _, line := range slices.Concat(f.Statements, f.Commands) {
 		w.linef("    %s", line)
 	}

@@ -22,7 +22,7 @@ type Code int
 const (
 	Done        Code = 0   // done, or the answer is yes
 	No          Code = 1   // the answer is no: nothing failed
-	Usage       Code = 2   // the call is wrong, and nothing was changed
+	Usage       Code = 2   // the call is wrong, and no record was changed
 	Failed      Code = 3   // a statement failed, or something else
 	Unreachable Code = 4   // no connection to the database, or it broke
 	Unknown     Code = 5   // the table or the consumer is not there, or the table or the message is another one than was said

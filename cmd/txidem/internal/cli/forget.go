@@ -73,7 +73,7 @@ func (a *app) forget(c *cobra.Command, r *role, args []string, dryRun bool) erro
 	if err != nil {
 		return err
 	}
-	return r.withGuard(ctx, a, ids, func(pool *pgxpool.Pool, config *txidem.Config, guard *txidem.Guard) error {
+	return r.withGuard(c, a, ids, func(pool *pgxpool.Pool, config *txidem.Config, guard *txidem.Guard) error {
 		f := &forgetAnswer{dryRun: dryRun, ids: ids, outcomes: make([]forgetOutcome, len(ids))}
 		err := f.run(ctx, guard, a.progress("forgetting"))
 		if err == nil && f.counts[noRecord] == len(ids) {

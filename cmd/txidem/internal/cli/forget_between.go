@@ -42,7 +42,7 @@ func (a *app) forgetBetween(c *cobra.Command, r *role, s *span, dryRun bool) err
 		return fail(Failed, "a span of time cannot be forgotten with --former: give the ids instead")
 	}
 	ctx := c.Context()
-	return r.withGuard(ctx, a, nil, func(pool *pgxpool.Pool, config *txidem.Config, guard *txidem.Guard) error {
+	return r.withGuard(c, a, nil, func(pool *pgxpool.Pool, config *txidem.Config, guard *txidem.Guard) error {
 		one := swept{Consumer: r.consumer}
 		if dryRun {
 			err := reading(ctx, pool, func(tx pgx.Tx) error {

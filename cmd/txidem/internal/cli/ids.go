@@ -3,6 +3,7 @@ package cli
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"slices"
 
@@ -23,8 +24,8 @@ const aboutIDs = `
 
 The argument "-" reads ids from the standard input: one per line, in UTF-8 or UTF-16, with any line ends. An id has at most
 1024 bytes and a list at most 256 MiB. A summary goes to the standard error. Ids are compared verbatim: if one has a record
-only after trimming, unquoting or splitting it into columns, the command exits with 2 before it does anything. --verbatim
-turns that check off. From psql, export ids with -At.`
+only after trimming, unquoting or splitting it into columns, the command exits with 2 before it does anything. For an id
+given as an argument it only warns. --verbatim turns that check off. From psql, export one column with -At.`
 
 // fromStdin is the argument that stands for the ids on the standard input.
 const fromStdin = "-"
@@ -81,8 +82,9 @@ func readIDs(ctx context.Context, r io.Reader, limit int) ([]string, error) {
 // lookupBatch is how many ids are checked at a time.
 const lookupBatch = 1000
 
-// checkSpelling returns an error for the first id that has no record while one of its alternatives has.
-func checkSpelling(ctx context.Context, guard *txidem.Guard, config *txidem.Config, ids []string) error {
+// checkSpelling returns an error for the first listed id that has no record while one of its alternatives has. An
+// argument only gets a warning, because a composite id such as "order,refund" can extend another id.
+func checkSpelling(c *cobra.Command, guard *txidem.Guard, config *txidem.Config, ids []string) error {
 	for batch := range slices.Chunk(ids, lookupBatch) {
 		var spellings []string
 		alternatives := make([][]string, len(batch))
@@ -91,16 +93,20 @@ func checkSpelling(ctx context.Context, guard *txidem.Guard, config *txidem.Conf
 				spellings = append(append(spellings, id), alternatives[i]...)
 			}
 		}
-		recorded, err := withRecords(ctx, guard, config, spellings)
+		recorded, err := withRecords(c.Context(), guard, config, spellings)
 		if err != nil {
 			return err
 		}
 		for i, id := range batch {
 			match := slices.IndexFunc(alternatives[i], func(other string) bool { return recorded[other] })
-			if match >= 0 && !recorded[id] {
-				return usage("the id %+q matches a record only after trimming or unquoting, as %+q: nothing was done; remove padding, "+
-					"quotes and other columns (psql -At), or add --verbatim if the id is right", id, alternatives[i][match])
+			if match < 0 || recorded[id] {
+				continue
 			}
+			problem := fmt.Sprintf("the id %+q matches a record only after trimming or unquoting, as %+q", id, alternatives[i][match])
+			if !slices.Contains(c.Flags().Args(), id) {
+				return usage("%s: nothing was done; remove padding, quotes and other columns, or add --verbatim if the id is right", problem)
+			}
+			notef(c, "warning: %s: it is used as given", problem)
 		}
 	}
 	return nil

@@ -28,8 +28,8 @@ A plain table of txidem is copied into one in partitions in the same way, after 
 Records that could not be copied are counted as left: keep Former until the retention has passed. It goes by small steps
 beside deliveries, and can be interrupted and repeated.
 
-Ends with 1 when records were left, with 5 when the former table only has records of other consumers, and with 2 when a
-retention such as 12m (minutes) would skip records that are more than a day old: write 12mo or 12min.`
+It exits with 1 if records were left, and with 2 if a retention such as 12m (minutes) would skip records that are more than a
+day old: write 12mo or 12min. It warns if the former table only has records of other consumers.`
 
 func newImport(a *app) *cobra.Command {
 	var r role
@@ -70,11 +70,11 @@ func (a *app) importRecords(c *cobra.Command, r *role, dryRun bool) error {
 			"they would have; ledger=0 is for ever")
 	}
 	ctx := c.Context()
-	return r.withGuard(ctx, a, nil, func(pool *pgxpool.Pool, into *txidem.Config, guard *txidem.Guard) error {
+	return r.withGuard(c, a, nil, func(pool *pgxpool.Pool, into *txidem.Config, guard *txidem.Guard) error {
 		if into.Layout == txidem.LayoutPartitioned && r.idTime == "" {
 			return usage("%s is in partitions by the time of the messages: --id-time has to say it", qualified(into))
 		}
-		countLive, err := a.checkFormer(c, pool, r)
+		countLive, err := a.checkFormer(c, pool, into, r)
 		if err != nil {
 			return err
 		}
@@ -91,29 +91,38 @@ func (a *app) importRecords(c *cobra.Command, r *role, dryRun bool) error {
 }
 
 // checkFormer validates the import from the former table, and returns a function that counts its live records.
-func (a *app) checkFormer(c *cobra.Command, pool *pgxpool.Pool, r *role) (countLive func() (int64, error), err error) {
+func (a *app) checkFormer(c *cobra.Command, pool *pgxpool.Pool, into *txidem.Config, r *role) (countLive func() (int64, error), err error) {
 	ctx, former := c.Context(), a.database
 	former.table, former.isFormer = r.former, true
 	config, err := former.config(ctx, pool)
-	switch {
-	case errors.Is(err, errPHPTable):
+	php := errors.Is(err, errPHPTable)
+	if err != nil && !php {
+		return nil, err
+	}
+	switch fromBabelQueue := php || config.Layout == txidem.LayoutBabelQueue; {
+	case fromBabelQueue == (into.Layout == txidem.LayoutPartitioned):
+		return nil, fail(Failed, "cannot import %q into %s: a plain table imports from BabelQueue's, and a partitioned table from "+
+			"a plain one; correct --former or --table", r.former, qualified(into))
+	case php:
 		query := render(phpLiveQuery, &txidem.Config{Schema: a.schemaName, Table: r.former})
 		return func() (int64, error) { return readValue[int64](ctx, pool, query) }, nil
-	case err != nil:
-		return nil, err
 	default:
 		return func() (int64, error) { return liveOf(ctx, pool, config, r) }, checkImport(c, pool, config, r)
 	}
 }
 
-// checkImport rejects a consumer or retention that would leave live records behind unnoticed.
+// checkImport rejects a retention, and warns about a consumer, that may leave live records behind unnoticed.
 func checkImport(c *cobra.Command, pool *pgxpool.Pool, former *txidem.Config, r *role) error {
 	if former.Layout == txidem.LayoutBabelQueue {
 		return nil // neither selects its records
 	}
 	own := retentions{r.consumer: r.retention[r.consumer]}
-	if _, err := own.checkConsumers(c, pool, former); err != nil {
+	absent, err := own.findAbsent(c.Context(), pool, former, own)
+	if err != nil {
 		return err
+	}
+	if absent.unnamed != nil {
+		notef(c, "warning: %s", absent)
 	}
 	return own.checkExpiry(c.Context(), pool, former)
 }

@@ -41,7 +41,7 @@ func (a *app) inspect(c *cobra.Command, r *role, args []string, q question) erro
 	if len(ids) == 0 {
 		return usage("the standard input has no ids")
 	}
-	return r.withGuard(ctx, a, ids, func(pool *pgxpool.Pool, config *txidem.Config, guard *txidem.Guard) error {
+	return r.withGuard(c, a, ids, func(pool *pgxpool.Pool, config *txidem.Config, guard *txidem.Guard) error {
 		all, err := q.askAll(ctx, pool, guard, config, ids, a.progress("checking"))
 		if err != nil {
 			return err

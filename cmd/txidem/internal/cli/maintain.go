@@ -1,8 +1,13 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
 
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/spf13/cobra"
@@ -18,8 +23,10 @@ without which no message can be processed, and drops those that are older than t
 
 Name every consumer of the table from the first run on. The first run also makes the partitions of the past, as far back as
 the longest retention, and no later one does. A partition that holds a record of another consumer is kept. With a consumer
-that keeps its records for ever, nothing is dropped. If a retention such as 12m (minutes) would drop records that are more
-than two days old, it exits with 2 and changes nothing: write 12mo or 12min.
+that keeps its records for ever, nothing is dropped. Privileges on a partition that exceed those on the table are revoked.
+
+A retention such as 12m means minutes: write 12mo or 12min. If it would drop a partition with that consumer's records more
+than two days after the partition expired, the command still creates partitions, but drops none and exits with 2.
 
 No delivery waits for it. Run it once after migrate up, before the first message, and then once an hour, as a cron job, where
 no service runs migrations.RunMaintainer. The role must own the table.`
@@ -47,7 +54,7 @@ func newMaintain(a *app) *cobra.Command {
 	a.addPartitionBy(c, c.Flags())
 	c.Flags().StringVar(&ahead, "ahead", "14d", "how long messages find their partitions without another run")
 	c.Flags().BoolVar(&o.OnlyThese, "only-these", false, "no other consumer uses the table: drop without reading")
-	c.Flags().BoolVar(&o.DryRun, "dry-run", false, "only say what would be made and dropped")
+	c.Flags().BoolVar(&o.DryRun, "dry-run", false, "only say what would be made, dropped and revoked")
 	return c
 }
 
@@ -56,12 +63,34 @@ type maintainAnswer struct {
 	Created []string        `json:"created"`
 	Dropped []string        `json:"dropped"`
 	Kept    []keptPartition `json:"kept"`
+	Revoked []revocation    `json:"revoked"`
+}
+
+type revocation struct {
+	Partition  string   `json:"partition"`
+	Grantee    string   `json:"grantee"`
+	Privileges []string `json:"privileges"`
 }
 
 type keptPartition struct {
 	Name   string `json:"name"`
 	Reason string `json:"reason"`
 }
+
+func newMaintainAnswer(report migrations.MaintainReport, dryRun bool) *maintainAnswer {
+	m := &maintainAnswer{
+		DryRun: dryRun, Created: orEmpty(report.Created), Dropped: orEmpty(report.Dropped), Kept: []keptPartition{}, Revoked: []revocation{},
+	}
+	for _, kept := range report.Kept {
+		m.Kept = append(m.Kept, keptPartition(kept))
+	}
+	for _, revoked := range report.Revoked {
+		m.Revoked = append(m.Revoked, revocation(revoked))
+	}
+	return m
+}
+
+func (m *maintainAnswer) changed() bool { return len(m.Created)+len(m.Dropped)+len(m.Revoked) > 0 }
 
 func (m *maintainAnswer) text(w *printer) {
 	would := ""
@@ -77,7 +106,10 @@ func (m *maintainAnswer) text(w *printer) {
 	for _, kept := range m.Kept {
 		w.linef("%s: kept: %s", kept.Name, kept.Reason)
 	}
-	if len(m.Created)+len(m.Dropped)+len(m.Kept) == 0 {
+	for _, r := range m.Revoked {
+		w.linef("%s: %s %srevoked from %s", r.Partition, strings.Join(r.Privileges, ", "), would, r.Grantee)
+	}
+	if !m.changed() && len(m.Kept) == 0 {
 		w.linef("nothing to do")
 	}
 }
@@ -94,27 +126,33 @@ func (a *app) maintain(c *cobra.Command, o migrations.MaintainOptions, retention
 		return usage("--retention has to name every consumer of the table, like ledger=365d, or ledger=0 for ever")
 	}
 	return a.onTable(c.Context(), func(pool *pgxpool.Pool, table *txidem.Config) error {
-		err := retention.checkUnits(func(consumer string) (bool, error) { return dropsOld(c.Context(), pool, table, config, o, consumer) })
+		first, err := readValue[bool](c.Context(), pool, noPartitionsQuery, qualified(table))
 		if err != nil {
-			return err
+			return fmt.Errorf("looking for partitions: %w", err)
+		}
+		stopped := retention.checkUnits(func(consumer string) (bool, error) {
+			return a.dropsOverdue(c.Context(), pool, table, config, o, consumer)
+		})
+		if stopped != nil && !first { // a first run has nothing to drop, and needs the retentions for past partitions
+			o.Retention = nil // drop nothing, but create the partitions that deliveries need
 		}
 		report, err := migrations.Maintain(c.Context(), pool, config, o)
-		m := &maintainAnswer{
-			DryRun: o.DryRun, Created: orEmpty(report.Created), Dropped: orEmpty(report.Dropped), Kept: []keptPartition{},
-		}
-		for _, kept := range report.Kept {
-			m.Kept = append(m.Kept, keptPartition(kept))
-		}
-		if err != nil && len(m.Created)+len(m.Dropped) == 0 {
+		m := newMaintainAnswer(report, o.DryRun)
+		switch err = cmp.Or(err, stopped); {
+		case err != nil && !m.changed():
 			return err
+		case first:
+			retention.warnUnits(c, "and no later run creates older partitions than this first run")
+		case len(m.Dropped) > 0:
+			retention.warnUnits(c, "and partitions are dropped accordingly")
 		}
 		return errors.Join(a.print(c, m), err)
 	})
 }
 
-// dropsOld reports whether maintenance would drop records of the consumer that are more than two days old. A daily partition
-// holds records of more than one day's age even when it is dropped on time.
-func dropsOld(
+// dropsOverdue reports whether maintenance would drop records of the consumer with a partition that expired more than two days
+// ago. A job that runs at least daily with an unchanged retention drops it sooner.
+func (a *app) dropsOverdue(
 	ctx context.Context, pool *pgxpool.Pool, table *txidem.Config, config *migrations.Config, o migrations.MaintainOptions, consumer string,
 ) (bool, error) {
 	o.DryRun = true
@@ -122,7 +160,8 @@ func dropsOld(
 	if err != nil || len(report.Dropped) == 0 {
 		return false, err
 	}
-	return readValue[bool](ctx, pool, render(olderInPartitionsQuery, table), consumer, sqlgen.Seconds(2*day), report.Dropped)
+	age := sqlgen.Seconds(slices.Max(slices.Collect(maps.Values(o.Retention))) + 2*day)
+	return readValue[bool](ctx, pool, render(olderInPartitionsQuery, table), consumer, age, report.Dropped, a.partitionBy)
 }
 
 // orEmpty makes an empty list in JSON of none.

@@ -63,7 +63,7 @@ func (r *role) messageTime() (func(id string) (time.Time, bool), error) {
 
 // withGuard calls fn with the Guard of the consumer, and with its Config, for some messages or for all.
 func (r *role) withGuard(
-	ctx context.Context, a *app, ids []string, fn func(pool *pgxpool.Pool, config *txidem.Config, guard *txidem.Guard) error,
+	c *cobra.Command, a *app, ids []string, fn func(pool *pgxpool.Pool, config *txidem.Config, guard *txidem.Guard) error,
 ) error {
 	if r.consumer == "" {
 		return usage("--consumer is needed: txidem stats lists those that have records")
@@ -75,24 +75,24 @@ func (r *role) withGuard(
 	if err != nil {
 		return err
 	}
-	return a.onTable(ctx, func(pool *pgxpool.Pool, config *txidem.Config) error {
+	return a.onTable(c.Context(), func(pool *pgxpool.Pool, config *txidem.Config) error {
 		config.Consumer, config.Former, config.InFlightWait = r.consumer, r.former, r.wait
 		config.Retention, config.MessageTime, config.RequireID = r.retention[r.consumer].length, messageTime, true
 		guard, err := txidem.New(pool, config)
 		if err != nil {
 			return err
 		}
-		if err := r.checkIDs(ctx, guard, config, ids); err != nil {
+		if err := r.checkIDs(c, guard, config, ids); err != nil {
 			return err
 		}
 		return fn(pool, config, guard)
 	})
 }
 
-// checkIDs rejects ids that were copied with padding or quotes, or that lack a time which the table needs.
-func (r *role) checkIDs(ctx context.Context, guard *txidem.Guard, config *txidem.Config, ids []string) error {
+// checkIDs looks for ids that were copied with padding or quotes, or that lack a time which the table needs.
+func (r *role) checkIDs(c *cobra.Command, guard *txidem.Guard, config *txidem.Config, ids []string) error {
 	if !r.verbatim {
-		if err := checkSpelling(ctx, guard, config, ids); err != nil {
+		if err := checkSpelling(c, guard, config, ids); err != nil {
 			return err
 		}
 	}

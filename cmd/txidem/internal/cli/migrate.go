@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/jackc/pgx/v5/pgxpool"
@@ -49,7 +50,7 @@ func newMigrateUp(a *app) *cobra.Command {
 			})
 		},
 	}
-	c.Flags().BoolVar(&dryRun, "dry-run", false, "only say which steps are missing")
+	c.Flags().BoolVar(&dryRun, "dry-run", false, "only say which steps are missing, without checking privileges")
 	return c
 }
 
@@ -66,6 +67,11 @@ func (a *app) migrate(
 		return err
 	}
 	defer pool.Close()
+	if config.BabelQueue { // its first step adopts any existing table
+		if _, err := a.config(c.Context(), pool); errors.Is(err, errPHPTable) {
+			return err
+		}
+	}
 	steps, err := fn(c.Context(), pool, config)
 	if err != nil {
 		return err

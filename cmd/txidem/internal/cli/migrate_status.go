@@ -1,6 +1,8 @@
 package cli
 
 import (
+	"slices"
+
 	"github.com/spf13/cobra"
 
 	"github.com/txidem/txidem-go/migrations"
@@ -8,7 +10,7 @@ import (
 
 const aboutMigrateStatus = `Says which version the schema has and which steps are missing. It only reads.
 
-Ends with 0 when nothing is missing and with 1 otherwise.`
+It exits with 1 if a required step is missing, and with 0 otherwise. Optional steps are listed separately.`
 
 func newMigrateStatus(a *app) *cobra.Command {
 	return &cobra.Command{
@@ -30,17 +32,33 @@ func newMigrateStatus(a *app) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			s := &statusAnswer{Current: state.Current, Newest: state.Newest, Pending: names(state.Pending), line: state.String()}
-			return a.answer(c, s, len(state.Pending) == 0)
+			s := newStatusAnswer(state)
+			return a.answer(c, s, len(s.Pending) == 0)
 		},
 	}
 }
 
 type statusAnswer struct {
-	Current int      `json:"current"`
-	Newest  int      `json:"newest"` // that this txidem knows
-	Pending []string `json:"pending"`
-	line    string
+	Current  int      `json:"current"`
+	Newest   int      `json:"newest"`   // that this txidem knows
+	Pending  []string `json:"pending"`  // missing and required
+	Optional []string `json:"optional"` // missing and optional
+	line     string
 }
 
-func (s *statusAnswer) text(w *printer) { w.linef("%s", s.line) }
+func newStatusAnswer(state migrations.State) *statusAnswer {
+	var optional []migrations.Migration
+	if i := slices.IndexFunc(state.Pending, migrations.Migration.Optional); i >= 0 {
+		state.Pending, optional = state.Pending[:i], state.Pending[i:]
+	}
+	return &statusAnswer{
+		Current: state.Current, Newest: state.Newest, Pending: names(state.Pending), Optional: names(optional), line: state.String(),
+	}
+}
+
+func (s *statusAnswer) text(w *printer) {
+	w.linef("%s", s.line)
+	if len(s.Optional) > 0 {
+		w.linef("optional steps not applied: %v", s.Optional)
+	}
+}

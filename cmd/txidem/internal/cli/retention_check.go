@@ -21,9 +21,8 @@ const day = 24 * time.Hour
 // would discard records of that consumer that are days old.
 func (r *retentions) checkUnits(losesOld func(consumer string) (bool, error)) error {
 	for _, consumer := range r.consumers() {
-		text := (*r)[consumer].text
-		minutes, months, ambiguous := parse.Ambiguous(text)
-		if !ambiguous {
+		problem := r.ambiguity(consumer, "which would discard records that are days old")
+		if problem == "" {
 			continue
 		}
 		loses, err := losesOld(consumer)
@@ -31,11 +30,30 @@ func (r *retentions) checkUnits(losesOld func(consumer string) (bool, error)) er
 			return fmt.Errorf("checking the retention: %w", err)
 		}
 		if loses {
-			return usage("the m in --retention %s means minutes, which would discard records that are days old: write %s for "+
-				"months, or %s for minutes", quote.Shell(consumer+"="+text), months, minutes)
+			return usage("%s", problem)
 		}
 	}
 	return nil
+}
+
+// warnUnits warns about each retention that may have been meant as months.
+func (r *retentions) warnUnits(c *cobra.Command, consequence string) {
+	for _, consumer := range r.consumers() {
+		if problem := r.ambiguity(consumer, consequence); problem != "" {
+			notef(c, "warning: %s", problem)
+		}
+	}
+}
+
+// ambiguity explains the bare m in a consumer's retention. It returns "" if the retention is unambiguous.
+func (r *retentions) ambiguity(consumer, consequence string) string {
+	text := (*r)[consumer].text
+	minutes, months, ambiguous := parse.Ambiguous(text)
+	if !ambiguous {
+		return ""
+	}
+	return fmt.Sprintf("the m in --retention %s means minutes, %s: write %s for months, or %s for minutes",
+		quote.Shell(consumer+"="+text), consequence, months, minutes)
 }
 
 // checkExpiry is checkUnits for a command that discards the expired records of a table.
@@ -52,31 +70,35 @@ func sweepAge(table txidem.Config, retention period) int64 {
 	return sqlgen.Seconds(table.SweepAge())
 }
 
-// checkConsumers looks for misspelt names, and returns the consumers without records. Such a consumer may just be idle, so
-// it gets a warning only if the table has records of a consumer that is not named. If it has no others, that is an error.
-func (r *retentions) checkConsumers(c *cobra.Command, pool *pgxpool.Pool, table *txidem.Config) ([]string, error) {
-	var absent []string
+// absence lists consumers without records, which are idle or misspelt.
+type absence struct {
+	table     string
+	consumers []string
+	unnamed   *string // a consumer that has records and was not named, if any
+}
+
+// findAbsent returns the consumers of r that have no records. named is every consumer on the command line.
+func (r *retentions) findAbsent(ctx context.Context, pool *pgxpool.Pool, table *txidem.Config, named retentions) (a absence, err error) {
+	a.table = qualified(table)
 	for _, consumer := range r.consumers() {
-		present, err := readValue[bool](c.Context(), pool, render(consumerQuery, table), consumer)
+		present, err := readValue[bool](ctx, pool, render(consumerQuery, table), consumer)
 		if err != nil {
-			return nil, fmt.Errorf("looking for the consumers: %w", err)
+			return a, fmt.Errorf("looking for the consumers: %w", err)
 		}
 		if !present {
-			absent = append(absent, consumer)
+			a.consumers = append(a.consumers, consumer)
 		}
 	}
-	if len(absent) == 0 {
-		return nil, nil
+	if len(a.consumers) > 0 {
+		a.unnamed, err = readValue[*string](ctx, pool, render(unnamedQuery, table), named.consumers())
 	}
-	unnamed, err := readValue[*string](c.Context(), pool, render(unnamedQuery, table), r.consumers())
-	if err != nil || unnamed == nil {
-		return absent, err
+	return a, err
+}
+
+func (a absence) String() string {
+	text := fmt.Sprintf("%s has no record of %s: is the name right?", a.table, strings.Join(a.consumers, ", "))
+	if a.unnamed != nil {
+		text += fmt.Sprintf(" It has records of %q; txidem stats lists all consumers", *a.unnamed)
 	}
-	problem := fmt.Sprintf("%s has no record of %s: check the spelling (it has records of %q; txidem stats lists all consumers)",
-		qualified(table), strings.Join(absent, ", "), *unnamed)
-	if len(absent) == len(*r) {
-		return nil, fail(Unknown, "%s", problem)
-	}
-	notef(c, "warning: %s", problem)
-	return absent, nil
+	return text
 }

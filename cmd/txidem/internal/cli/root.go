@@ -62,7 +62,7 @@ in RFC 3339 or as psql prints them, with a time zone: 2026-01-31T12:00:00Z, "202
 It ends with
   0    done, or the answer is yes
   1    the answer is no
-  2    the call is wrong, and nothing was changed
+  2    the call is wrong, and no record was changed
   3    a statement failed, or something else
   4    no connection to the database, or it broke
   5    the table or the consumer is not there, or the table or the message is another one than was said

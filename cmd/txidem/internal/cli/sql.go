@@ -30,17 +30,18 @@ WHERE n.nspname = $1::text AND c.relname = $2::text AND d.partkey IS NOT NULL)`
 )
 
 // consumersQuery reads the whole table, or a sample of it. Parameters: consumers, and their sweepAge. Expired is what a
-// sweep would remove.
+// sweep would remove. Imported records can be dated in the future, and do not count as recent.
 const consumersQuery = `SELECT {consumer} AS consumer, count(*) AS records,
-  count(*) FILTER (WHERE {at} > now() - interval '10 minutes') AS last_ten_minutes,
-  count(*) FILTER (WHERE {at} > now() - interval '1 hour') AS last_hour,
-  count(*) FILTER (WHERE {at} > now() - interval '1 day') AS last_day,
-  count(*) FILTER (WHERE {at} > now() - interval '7 days') AS last_week,
-  count(*) FILTER (WHERE {at} > now() - interval '30 days') AS last_month,
+  count(*) FILTER (WHERE past.at > now() - interval '10 minutes') AS last_ten_minutes,
+  count(*) FILTER (WHERE past.at > now() - interval '1 hour') AS last_hour,
+  count(*) FILTER (WHERE past.at > now() - interval '1 day') AS last_day,
+  count(*) FILTER (WHERE past.at > now() - interval '7 days') AS last_week,
+  count(*) FILTER (WHERE past.at > now() - interval '30 days') AS last_month,
   count(*) FILTER (WHERE {leased}) AS leased,
   count(*) FILTER (WHERE {expired}) AS expired,
   min({at}) FILTER (WHERE {expired}) AS oldest_expired
 FROM {table} AS record{sample}
+CROSS JOIN LATERAL (SELECT CASE WHEN {at} < now() + interval '1 minute' THEN {at} END) AS past (at)
 LEFT JOIN unnest($1::text[], $2::int8[]) AS given (name, seconds) ON given.name = {consumer}
 GROUP BY 1 ORDER BY 1`
 
@@ -102,10 +103,20 @@ const unnamedQuery = `SELECT (SELECT {consumer} FROM {table} AS record WHERE {co
 const olderQuery = `SELECT EXISTS (SELECT FROM {table} AS record, (SELECT $2::int8) AS given (seconds)
 WHERE {consumer} = $1::text AND {expired})`
 
-// olderInPartitionsQuery is olderQuery by message time, for the partitions named $3.
+// olderInPartitionsQuery reports whether consumer $1 has a record in one of the partitions $3 whose upper bound is more than
+// $2 seconds ago. $4 is the partition interval.
 const olderInPartitionsQuery = `SELECT EXISTS (SELECT FROM {table} AS record
   JOIN pg_catalog.pg_class AS part ON part.oid = record.tableoid
-WHERE consumer = $1::text AND message_time < now() - make_interval(secs => $2::int8) AND part.relname = ANY ($3::text[]))`
+WHERE consumer = $1::text AND part.relname = ANY ($3::text[])
+  AND message_time < date_trunc($4::text, now() - make_interval(secs => $2::int8), 'UTC'))`
+
+// noPartitionsQuery reports whether table $1 has no partitions.
+const noPartitionsQuery = `SELECT NOT EXISTS (SELECT FROM pg_catalog.pg_inherits WHERE inhparent = to_regclass($1::text))`
+
+// closedHorizonQuery reports whether the horizon table $1 exists and the role cannot advance it.
+const closedHorizonQuery = `SELECT coalesce(row_security_active(oid) OR NOT (has_table_privilege(oid, 'SELECT')
+  AND has_table_privilege(oid, 'INSERT') AND has_table_privilege(oid, 'UPDATE')), false)
+FROM to_regclass($1::text) AS horizon (oid)`
 
 // phpLiveQuery counts the completed messages in the table of BabelQueue's PHP store.
 const phpLiveQuery = `SELECT count(*) FROM {table} WHERE state = 'seen'`

@@ -12,6 +12,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/spf13/cobra"
 
+	"github.com/txidem/txidem-go/internal/sqlgen"
 	"github.com/txidem/txidem-go/txidem"
 )
 
@@ -26,8 +27,8 @@ BabelQueue say themselves when they expire, so that --retention is not used.
 It prints each consumer's cutoff. It exits with 2 and removes nothing if a consumer has two different retentions, or if a
 retention such as 12m (minutes) would remove records that are more than a day old: write 12mo or 12min.
 
-Ends with 5 when the table has records, but none of these consumers: they are misspelled most likely. Ends with 6 when
-another sweep of a consumer is at work, which was left to it.`
+It warns about a consumer without records. It exits with 5 if no consumer to sweep has records while an unnamed one does,
+which suggests a misspelling, and with 6 if another sweep of a consumer is in progress.`
 
 func newSweep(a *app) *cobra.Command {
 	var retention retentions
@@ -75,9 +76,6 @@ func (s *sweepAnswer) text(w *printer) {
 		if one.Cutoff != nil {
 			w.linef("  cutoff: %s", moment(one.Cutoff))
 		}
-		if one.NoRecords && one.Consumer != "" {
-			w.linef("  the table has no record of %q: is the name right?", one.Consumer)
-		}
 	}
 }
 
@@ -110,9 +108,12 @@ func planSweep(c *cobra.Command, pool *pgxpool.Pool, table *txidem.Config, given
 	if len(r) == 0 {
 		return nil, usage("--retention has to name a consumer whose records expire, like ledger=365d")
 	}
-	absent, err := r.checkConsumers(c, pool, table)
-	if err != nil {
+	absent, err := r.findAbsent(c.Context(), pool, table, given)
+	switch {
+	case err != nil:
 		return nil, err
+	case len(absent.consumers) == len(r) && absent.unnamed != nil:
+		return nil, fail(Unknown, "%s", absent)
 	}
 	if err := r.checkExpiry(c.Context(), pool, table); err != nil {
 		return nil, err
@@ -130,9 +131,30 @@ func planSweep(c *cobra.Command, pool *pgxpool.Pool, table *txidem.Config, given
 			return nil, err
 		}
 		cutoff := time.Unix(now-sweepAge(config, r[consumer]), 0).UTC()
-		plan = append(plan, plannedSweep{swept{Consumer: consumer, Cutoff: &cutoff, NoRecords: slices.Contains(absent, consumer)}, guard})
+		one := swept{Consumer: consumer, Cutoff: &cutoff, NoRecords: slices.Contains(absent.consumers, consumer)}
+		plan = append(plan, plannedSweep{one, guard})
 	}
-	return plan, nil
+	if len(absent.consumers) > 0 && table.Layout != txidem.LayoutBabelQueue {
+		notef(c, "warning: %s", absent)
+	}
+	return plan, warnHorizon(c, pool, table)
+}
+
+// warnHorizon warns if the horizon table exists but the sweep will not be recorded in it.
+func warnHorizon(c *cobra.Command, pool *pgxpool.Pool, table *txidem.Config) error {
+	if table.Layout == txidem.LayoutDistributed {
+		return nil // it has no horizon
+	}
+	horizon := sqlgen.Qualify(table.Schema, sqlgen.HorizonTable(table.Table))
+	closed, err := readValue[bool](c.Context(), pool, closedHorizonQuery, horizon)
+	if err != nil {
+		return fmt.Errorf("checking the horizon table: %w", err)
+	}
+	if closed {
+		notef(c, "warning: this role cannot advance %s, so a swept message can run again on an instance with a longer retention: "+
+			"txidem doctor prints the fix", horizon)
+	}
+	return nil
 }
 
 // sweep sweeps the consumers one after another.

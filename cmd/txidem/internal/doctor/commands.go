@@ -36,8 +36,8 @@ FROM (` + sqlgen.PartitionEdges + `
     JOIN pg_catalog.pg_namespace AS n ON n.oid = root.relnamespace
     WHERE n.nspname = $1::text AND root.relname = $2::text) AS part) AS edges`
 
-// partitionBy returns the table's interval, and whether it had to be assumed.
-func (e *examination) partitionBy(ctx context.Context) (interval string, assumed bool, err error) {
+// partitionBy returns the table's interval, and whether the table has no partitions to read it from.
+func (e *examination) partitionBy(ctx context.Context) (interval string, first bool, err error) {
 	if e.config.Layout != txidem.LayoutPartitioned {
 		return "", false, nil
 	}
@@ -55,12 +55,28 @@ const maintainCommand = "txidem maintain"
 
 // addMaintain adds a finding about missing partitions, with the complete command that creates them.
 func (e *examination) addMaintain(ctx context.Context, f Finding) error {
-	interval, assumed, err := e.partitionBy(ctx)
+	interval, first, err := e.partitionBy(ctx)
 	f.Text = strings.ReplaceAll(f.Text, "or "+maintainCommand, "or the command below as the table's owner"+e.Commands.Note)
 	text := ". The command drops nothing, because one of its retentions is 0"
-	if assumed {
-		text += ". The first run fixes the interval and the oldest partition: check --partition-by and --retention against the services"
+	args := []string{"maintain", "--retention", e.Commands.KeepAll}
+	if first {
+		text += ". The first run fixes the interval and the oldest partition permanently"
+		if assumed := e.assumptions(interval); len(assumed) > 0 {
+			f.Assumed = strings.Join(assumed, " and ") + ". Correct the command, then remove --dry-run"
+			args = append(args, "--dry-run")
+		}
 	}
-	e.add(f, cure{text: text, commands: []string{e.Commands.Line(interval, "maintain", "--retention", e.Commands.KeepAll)}})
+	e.add(f, cure{text: text, commands: []string{e.Commands.Line(interval, args...)}})
 	return err
+}
+
+// assumptions lists what the first run of maintain depends on and doctor was not told. The database records neither.
+func (e *examination) assumptions(interval string) (assumed []string) {
+	if e.Commands.PartitionBy == "" {
+		assumed = append(assumed, "--partition-by "+interval+" (use the services' interval: day, week or month)")
+	}
+	if len(e.Retention) == 0 {
+		assumed = append(assumed, "no message older than 14 days (add each consumer's --retention, like ledger=365d)")
+	}
+	return assumed
 }

@@ -32,6 +32,9 @@ type Finding struct {
 	Statements []string `json:"statements"`         // what to type in psql, one after another: not in one transaction
 	Commands   []string `json:"commands,omitempty"` // what to run in a shell
 
+	// Assumed says which values in Commands are guesses, and how to correct them.
+	Assumed string `json:"assumed,omitempty"`
+
 	// about tells the finding from others of its name where the text has figures that change from look to look.
 	about string
 }

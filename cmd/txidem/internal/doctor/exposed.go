@@ -46,18 +46,19 @@ type exposure struct {
 	Service string   // the examining role
 }
 
-// exposed reports records that roles other than the services' can reach. It is advice, because the catalog does not say
+// exposed reports tables that roles other than the services' can reach. It is advice, because the catalog does not say
 // whether an untrusted client can connect.
 func (e *examination) exposed(ctx context.Context) error {
-	all, err := rows(ctx, e, pgx.RowToStructByPos[exposure], exposedQuery, []string{e.table(), e.horizonTable()}, anonymousRoles)
+	own := []string{e.table(), e.horizonTable(), e.versionTable()}
+	all, err := rows(ctx, e, pgx.RowToStructByPos[exposure], exposedQuery, own, anonymousRoles)
 	for _, x := range all {
 		tables := x.Tables[0]
 		if more := len(x.Tables) - 1; more > 0 {
 			tables += fmt.Sprintf(" (and %d more)", more)
 		}
 		e.add(Finding{Severity: Advice, Name: "exposed", about: x.Grantee, Text: fmt.Sprintf("table %s is exposed to %s: a role "+
-			"that can write records can make messages run twice or be skipped, and one that can read them sees stored results. "+
-			"Revoke the privileges, unless a service depends on them", tables, x.Grantee)}, x.revoke())
+			"that can write txidem's tables can make messages or migrations run twice or be skipped, and one that can read "+
+			"records sees stored results. Revoke the privileges, unless a service depends on them", tables, x.Grantee)}, x.revoke())
 	}
 	return err
 }

@@ -17,12 +17,16 @@ FROM unnest(ARRAY['lease_until', 'lease_token', 'fingerprint', 'result']) AS w (
 WHERE NOT EXISTS (SELECT FROM pg_catalog.pg_attribute AS a
   WHERE a.attrelid = to_regclass($1::text) AND a.attname = w.name AND NOT a.attisdropped)`
 
+// versionTable returns the quoted name of the table that lists the applied migrations.
+func (e *examination) versionTable() string {
+	return sqlgen.Qualify(e.config.Schema, sqlgen.VersionTable(e.config.Table))
+}
+
 // steps checks that all migrations were applied. It goes by what they create, because other tools leave no version here.
 func (e *examination) steps(ctx context.Context) error {
 	var columns string
 	var horizon, versioned bool
-	versions := sqlgen.Qualify(e.config.Schema, sqlgen.VersionTable(e.config.Table))
-	err := e.row(ctx, missingQuery, e.table(), e.horizonTable(), versions).Scan(&columns, &horizon, &versioned)
+	err := e.row(ctx, missingQuery, e.table(), e.horizonTable(), e.versionTable()).Scan(&columns, &horizon, &versioned)
 	switch {
 	case err != nil:
 		return err
@@ -42,8 +46,8 @@ func (e *examination) steps(ctx context.Context) error {
 func (e *examination) addMigration(ctx context.Context, versioned bool, after int, problem string) error {
 	text, args := ". Apply the missing steps as the table's owner"+e.Commands.Note, []string{"migrate", "up"}
 	if !versioned {
-		text = ". Print the missing steps, and apply them with the tool that created the table"
-		args = []string{"migrate", "print", "--after", strconv.Itoa(after)}
+		text = ". Print the missing steps, and apply them with the tool that created the table; --first is the next free file number"
+		args = []string{"migrate", "print", "--after", strconv.Itoa(after), "--first", strconv.Itoa(after + 1)}
 	}
 	if e.config.Layout == txidem.LayoutBabelQueue {
 		args = append(args, "--babelqueue")

@@ -13,7 +13,7 @@ import (
 const quotes = "\"'`“”‘’"
 
 var (
-	columnSeparator = regexp.MustCompile(`[,;\t│]| \| `)
+	columnSeparator = regexp.MustCompile(`[,;\t│|]`)
 	colorCode       = regexp.MustCompile(`\x1b\[[\d;]*[mK]`)
 )
 
@@ -25,7 +25,9 @@ func Alternatives(line string) []string {
 	}
 	var all []string
 	plain := colorCode.ReplaceAllString(line, "")
-	for _, field := range append([]string{plain}, columnSeparator.Split(plain, -1)...) {
+	// psql -At separates columns by | and does not quote an id that contains another separator.
+	fields := slices.Concat([]string{plain}, strings.Split(plain, "|"), columnSeparator.Split(plain, -1))
+	for _, field := range slices.Compact(fields) {
 		trimmed := strings.TrimFunc(field, isPadding)
 		bare := strings.TrimFunc(field, func(r rune) bool { return isPadding(r) || strings.ContainsRune(quotes+",;|[]", r) })
 		for _, id := range []string{trimmed, unquote(strings.TrimSuffix(trimmed, ",")), bare, norm.NFC.String(bare)} {
