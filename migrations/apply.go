@@ -59,7 +59,7 @@ func (r Report) String() string {
 // replica can start during a rollout.
 //
 // Step 4 is optional. If it is the only one missing and the role lacks the privileges for it, Apply succeeds and sets
-// [Report.Skipped].
+// [Report.Skipped]. So does an upgrade of a database that would publish the step's new table to logical replication.
 //
 // A step that changes the table has to wait for the handlers at work. Whoever comes meanwhile would wait behind it, so it
 // gives way after half a second, and tries again until [Config.LockTimeout] has passed: then it is an error. Try again when
@@ -73,7 +73,7 @@ func Apply(ctx context.Context, db DB, cfg *Config) (Report, error) {
 		return unchanged(current), err
 	}
 	report, err := c.locked(ctx, db, current, func(tx pgx.Tx, current int) (Report, error) {
-		return c.up(ctx, tx, current, steps)
+		return c.upUnlessPublished(ctx, tx, current, steps)
 	})
 	if current >= requiredVersion && pgerr.State(err) == pgerr.InsufficientRight {
 		report.Skipped, err = err, nil
