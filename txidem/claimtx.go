@@ -145,9 +145,27 @@ func (g *Guard) claimBy(ctx context.Context, m *message, query queryRow) (bool, 
 
 // lookBy looks at the record.
 func (g *Guard) lookBy(ctx context.Context, m *message, query queryRow) (record, error) {
-	var found record
 	look, own := g.looks(m)
-	err := query(ctx, look.One, append([]any{m.id, g.consumer}, own...), func(row scanner) error {
+	return g.readRecord(ctx, m, query, look.One, own)
+}
+
+// lookOutside is lookBy outside a transaction. It notes whether replication is synchronous, also when there is no record: a
+// timed lookup always returns a row, and a NULL time always fits.
+func (g *Guard) lookOutside(ctx context.Context, m *message, s session) (record, error) {
+	look, own := g.looks(m)
+	if len(own) == 0 {
+		look, own = &g.statements(m).LookTimed, []any{nil}
+	}
+	found, err := g.readRecord(ctx, m, s.query, look.Quick, own)
+	if err == nil {
+		g.synchronous.Store(found.server != 0)
+	}
+	return found, err
+}
+
+func (g *Guard) readRecord(ctx context.Context, m *message, query queryRow, sql string, own []any) (record, error) {
+	var found record
+	err := query(ctx, sql, append([]any{m.id, g.consumer}, own...), func(row scanner) error {
 		var err error
 		found, err = scanRecord(row)
 		return err
@@ -162,9 +180,9 @@ func (g *Guard) lookBy(ctx context.Context, m *message, query queryRow) (record,
 func (g *Guard) glance(ctx context.Context, m *message, s session) (record, error) {
 	bounded, cancel := context.WithTimeout(ctx, g.claimTime())
 	defer cancel()
-	found, err := g.lookBy(bounded, m, s.query)
+	found, err := g.lookOutside(bounded, m, s)
 	for err == nil && g.needsHorizon(found, m) {
-		found, err = g.lookBy(bounded, m, s.query)
+		found, err = g.lookOutside(bounded, m, s)
 	}
 	if err != nil && bounded.Err() != nil && ctx.Err() == nil {
 		err = g.inFlight(m.id, "no answer to the look at its record: the table is locked, or the server is away")

@@ -43,7 +43,7 @@ type Guard struct {
 	handlers poolwatch.Watch
 
 	scratchWrites []string
-	synchronous   atomic.Bool // the last pipeline found synchronous replication
+	synchronous   atomic.Bool // the last pipeline, lease or seen-set call found synchronous replication
 
 	// The parameters that every claim has, boxed once.
 	consumer any

@@ -21,6 +21,9 @@ func (l *Lease) claim(ctx context.Context, d time.Duration) (outcome Outcome, er
 	}
 	err = l.g.withRetry(ctx, grant)
 	if errors.Is(err, ErrCommitUnknown) {
+		if ctx.Err() != nil {
+			return 0, l.g.interruptedWrite(withContext(ctx, "grant the lease", err))
+		}
 		err = l.g.withRetry(ctx, grant)
 	}
 	if err == nil {
@@ -44,6 +47,7 @@ func (l *Lease) grant(ctx context.Context, query queryRow, d time.Duration) (Out
 	if err != nil || outcome != Claimed {
 		return outcome, err
 	}
+	l.g.synchronous.Store(l.m.server != 0)
 	granted, err := l.setEnd(ctx, query, l.g.leases.Grant, previous, d)
 	if err == nil {
 		l.note(granted)

@@ -94,6 +94,9 @@ func (l *Lease) settle(ctx context.Context, d time.Duration) error {
 	for patience := 2 * d / 3; !answered && sleep(ctx, firstPause); patience = min(2*patience, MaxLease) {
 		answered, err = l.confirmWithin(ctx, patience)
 	}
+	if !answered {
+		err = l.g.interruptedWrite(err)
+	}
 	if err == nil || errors.Is(err, ErrNotReplicated) {
 		return err
 	}

@@ -36,7 +36,7 @@ type serverID int64
 // dest returns the destination for Scan. Drivers need reflection for a named type.
 func (s *serverID) dest() *int64 { return (*int64)(s) }
 
-// replicationGrace is the time that a barrier gets if the caller's context ended after the commit.
+// replicationGrace is the time that a step gets if the caller's context ended after the commit.
 const replicationGrace = time.Second
 
 // awaitReplication returns nil once everything that server has committed is replicated. It takes a connection from the pool,
@@ -86,11 +86,8 @@ func (s *single) locate(ctx context.Context, on session) error {
 
 // await runs a barrier, with retries. Every error is ErrNotReplicated.
 func (g *Guard) await(ctx context.Context, lend lender, barrier func(context.Context, session) error) error {
-	if ctx.Err() != nil {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(context.WithoutCancel(ctx), replicationGrace)
-		defer cancel()
-	}
+	ctx, cancel := withGrace(ctx)
+	defer cancel()
 	err := g.retrying(ctx, lend, func(s session) error { return barrier(ctx, s) })
 	if err == nil || errors.Is(err, ErrNotReplicated) {
 		return err
@@ -170,26 +167,19 @@ func (s session) commitUnwatched(ctx context.Context, barrier string) error {
 	}
 }
 
-// interruptedWrite explains the error of a write that got no response. Under synchronous replication the likely cause is a
-// commit that was waiting for the standby, and the record then exists on the primary.
-func (g *Guard) interruptedWrite(ctx context.Context, err error) error {
-	if errors.Is(err, ErrNotReplicated) || !pgerr.OfContext(err) && !unanswered(err) {
+// interruptedWrite classifies the error of a write that was sent. Under synchronous replication, unless the server rejected
+// it, the record may exist on the primary alone. The server cannot be asked now: stalled commits may hold the whole pool.
+func (g *Guard) interruptedWrite(err error) error {
+	if !g.synchronous.Load() || !Retryable(err) || errors.Is(err, ErrNotReplicated) || pgerr.ProvesRollback(err) {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), replicationGrace)
-	defer cancel()
-	var synchronous bool
-	_, _ = g.withSession(ctx, func(s session) error { // err stands if this fails too
-		return s.query(ctx, sqlgen.Synchronous, nil, func(row scanner) error { return row.Scan(&synchronous) })
-	})
-	if synchronous {
-		return notReplicated(err)
-	}
-	return err
+	return notReplicated(err)
 }
 
-// unanswered reports whether err is the timeout of a claim that the server did not attribute to another delivery.
-func unanswered(err error) bool {
-	var inFlight *InFlightError
-	return errors.As(err, &inFlight) && inFlight.Wait > 0 && !inFlight.copy
+// withGrace gives the steps after a commit a moment to finish, if ctx has already ended.
+func withGrace(ctx context.Context) (context.Context, context.CancelFunc) {
+	if ctx.Err() == nil {
+		return ctx, func() {}
+	}
+	return context.WithTimeout(context.WithoutCancel(ctx), replicationGrace)
 }

@@ -167,6 +167,8 @@ var errResultGone = errors.New("txidem: the record has just been removed: have t
 
 // loadResult returns nil for a message that was processed without a result.
 func (g *Guard) loadResult(ctx context.Context, m *message) (data []byte, err error) {
+	ctx, cancel := withGrace(ctx)
+	defer cancel()
 	err = g.withRetry(ctx, func(s session) error {
 		return s.query(ctx, g.results.Load, g.key(m), func(row scanner) error { return row.Scan(&data) })
 	})

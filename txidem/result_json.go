@@ -12,6 +12,7 @@ import (
 
 // encodeJSON returns the text to store for a result, and the value that a duplicate will read from it. The text is the
 // encoding of that value, so reading it with the same type reproduces it byte for byte, which the previous release requires.
+// That release cannot read a result that needs json.Number.
 func encodeJSON[R any](result R) (data []byte, read R, err error) {
 	original, err := json.Marshal(&result) // through a pointer, for MarshalJSON methods with a pointer receiver
 	switch {

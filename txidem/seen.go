@@ -57,20 +57,27 @@ func (g *Guard) Remember(ctx context.Context, id string) error {
 		return err
 	}
 	if confirmed, err := g.confirm(ctx, id); err != nil || confirmed {
-		return g.interruptedWrite(ctx, err)
+		return g.interruptedWrite(err)
 	}
 	m, err := g.untimed(id)
 	if err != nil {
 		return err
 	}
+	sent := false
 	err = g.withRetry(ctx, func(s session) error {
+		sent = true
 		_, err := g.claimOnce(ctx, m, s.query)
 		return err
 	})
-	if err != nil {
-		return g.interruptedWrite(ctx, err)
+	switch {
+	case err == nil:
+		g.synchronous.Store(m.server != 0)
+		return g.awaitReplication(ctx, m.server)
+	case sent:
+		return g.interruptedWrite(err)
+	default:
+		return err
 	}
-	return g.awaitReplication(ctx, m.server)
 }
 
 // untimed is a message that was processed, so that it does not matter whether it is too old.

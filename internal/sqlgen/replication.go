@@ -24,7 +24,7 @@ const standbyRow = `generate_series(0, CASE WHEN current_setting('synchronous_st
 var AssertMarkOnServer = AssertMark + Table{}.columns(", {server}")
 
 // serverColumns fills in the last column of lookups and of some claims: the server's id under synchronous replication, otherwise 0.
-// A lookup can also run on a standby, where the record is replicated by definition. Citus accepts only immutable functions
+// A lookup can also run on a standby, which cannot wait for anything. Citus accepts only immutable functions
 // in the RETURNING clause of an UPDATE.
 func (t Table) serverColumns() []string {
 	column := func(condition, id string) string {
@@ -45,9 +45,6 @@ func (t Table) serverColumns() []string {
 func WithServer(query string) string {
 	return Table{}.columns("SELECT found.*, {server read}") + " FROM (" + query + ") AS found"
 }
-
-// Synchronous returns whether the session's commits wait for a standby.
-const Synchronous = "SELECT coalesce(" + synchronous + ", false)"
 
 // ShowWarnings makes the server send the warning that is the only report of a cancelled wait for a standby.
 // SelectShowWarnings does the same in an implicit transaction, where SET LOCAL would itself cause a warning.
@@ -91,9 +88,12 @@ func Barrier(server int64, write string) string {
 const FlushedPosition = "SELECT pg_current_wal_flush_lsn()::text"
 
 // StandbysHave returns whether as many standbys as synchronous_standby_names requires have received the WAL up to $1. A role
-// without pg_read_all_stats sees NULL for a standby's state, and can only tell that it is connected.
+// without pg_read_all_stats sees NULL for a standby's state, and can only tell that one with a listed name is connected.
 const StandbysHave = `SELECT NOT (` + synchronous + `) OR count(*) >= coalesce(
     substring(lower(current_setting('synchronous_standby_names')) FROM '^ *(?:any|first)? *([0-9]+) *[(]')::int, 1)
 FROM pg_catalog.pg_stat_replication
-WHERE sync_state IS NULL OR sync_state IN ('sync', 'quorum')
+WHERE sync_state IS NULL AND EXISTS (
+    SELECT FROM regexp_matches(lower(current_setting('synchronous_standby_names')), '"([^"]*)"|([^ ,()]+)', 'g') AS listed
+    WHERE coalesce(listed[1], listed[2]) IN ('*', lower(application_name)))
+  OR sync_state IN ('sync', 'quorum')
   AND CASE current_setting('synchronous_commit') WHEN 'remote_write' THEN write_lsn ELSE flush_lsn END >= $1::text::pg_lsn`
