@@ -27,7 +27,7 @@ func TestSeenSetLosesThePrimaryWhileItWaits(t *testing.T) {
 // Without pg_read_all_stats, only its name tells an asynchronous standby from the synchronous one.
 func TestAsynchronousStandbyConfirmsNothing(t *testing.T) {
 	t.Parallel()
-	p := startPair(t, "sync")
+	p := startPair(t, "async")
 	admin := connect(t, p.dsn)
 	require.NoError(t, fixture.ErrorOf(admin.Exec(t.Context(), `CREATE ROLE app LOGIN; GRANT ALL ON txidem_messages, debits, credits TO app`)))
 	var name string
