@@ -7,7 +7,7 @@ require (
 	github.com/riverqueue/river v0.44.1
 	github.com/riverqueue/river/riverdriver/riverpgxv5 v0.44.1
 	github.com/riverqueue/river/rivertype v0.44.1
-	github.com/txidem/txidem-go v0.0.0-20261225063357-66726f0f0e24
+	github.com/txidem/txidem-go v0.0.0-20261225065134-af38cb6d6841
 )
 
 require (
