@@ -96,7 +96,7 @@ func (g *Guard) beginMany(ctx context.Context, t *transaction, messages []*messa
 	t.first.begin(&g.beginning)
 	g.boundMany(t, wait)
 	for _, m := range messages {
-		t.first.clear(g.statements(m).Clear, g.clearing(m, wait))
+		t.first.clear(g, m, wait)
 	}
 	cleared := t.first.batch.Len()
 	claims := grouped(messages, g.claimMany)

@@ -26,7 +26,7 @@ func (g *Guard) begin(ctx context.Context, t *transaction, beginning *pgx.Batch,
 	limit := limitClaim(t.conn, g.claimTime())
 	claim, own := g.claims(m)
 	t.first.begin(beginning)
-	t.first.clear(g.statements(m).Clear, g.clearing(m, g.wait))
+	t.first.clear(g, m, g.wait)
 	t.first.queue(claim.One, own, m.id, g.consumer, g.wait, g.idle)
 	claimed, err := t.open(ctx)
 	expired := limit.lift()
@@ -102,10 +102,10 @@ func (f *firstBatch) begin(beginning *pgx.Batch) {
 	f.batch.QueuedQueries = append(f.room[:0], &f.queries[0])
 }
 
-// clear queues what makes room for a claim, if there are arguments for it.
-func (f *firstBatch) clear(sql string, args []any) {
-	if args != nil {
-		f.batch.Queue(sql, args...)
+// clear queues the removal of the message's stale record, if it has one.
+func (f *firstBatch) clear(g *Guard, m *message, wait any) {
+	if args := g.clearing(m, wait); args != nil {
+		f.batch.Queue(g.statements(m).Clear, args...)
 	}
 }
 

@@ -10,10 +10,10 @@ import (
 // A horizon is the creation time of the newest message whose record may have been removed. Rejecting messages up to it keeps
 // an instance with a longer retention than the sweeper's from running them again.
 //
-// Horizon tables are optional, and a statement cannot name a table that may be missing. So a claim has two forms. The cheap
-// one accepts a recent message, which no horizon has reached, and any message while the role can read no horizon table.
-// Otherwise it inserts nothing, the lookup returns the readable tables, and older messages use the form that reads them
-// from then on.
+// Horizon tables are optional, and a statement cannot name a table that may be missing. So a claim has three forms. The
+// cheapest, tried first for a message that looks recent, accepts only those, since no horizon has reached them. The second also
+// accepts any message while the role can read no horizon table. Otherwise it inserts nothing, the lookup returns the readable
+// tables, and older messages use the third form, which reads them, from then on.
 
 // recent is the age up to which a message stays ahead of every horizon for as long as its claim can wait.
 func (c Config) recent() time.Duration { return sqlgen.MinHorizonAge - c.InFlightWait - claimGrace }

@@ -31,7 +31,7 @@ func (p *pipeline) send(ctx context.Context, t *transaction) sentPipeline {
 	}
 	if p.hasID {
 		claim, own := p.g.claims(&p.message)
-		t.first.clear(p.g.statements(&p.message).Clear, p.g.clearing(&p.message, p.g.wait))
+		t.first.clear(p.g, &p.message, p.g.wait)
 		t.first.queue(claim.Pipeline, own, p.id, p.g.consumer, p.g.wait, p.g.idle)
 	} else {
 		t.first.queue(p.g.sql.Mark, nil, p.g.idle)

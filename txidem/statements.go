@@ -28,7 +28,7 @@ func (g *Guard) statements(m *message) *sqlgen.Statements {
 	}
 	if m.timed() {
 		k.horizons = sqlgen.Horizons(g.horizons.Load())
-		k.recent = k.horizons != 0 && g.looksRecent(m)
+		k.recent = m.claims <= 1 && g.looksRecent(m)
 	}
 	if k == (kind{}) {
 		return &g.sql
@@ -52,7 +52,7 @@ func (g *Guard) render(k kind) *sqlgen.Statements {
 	s := sqlgen.New(t)
 	if k.recent {
 		many := s.ClaimTimed.Many
-		t.Horizons = 0
+		t.Horizons, t.OnlyRecent = 0, true
 		s = sqlgen.New(t)
 		s.ClaimTimed.Many = many
 	}

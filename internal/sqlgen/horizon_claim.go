@@ -73,8 +73,13 @@ func (t Table) horizonPlaces() []string {
 		ahead += fmt.Sprintf("\n    AND (given.made > %s OR %s = 0)", recent, unread)
 		clock += fmt.Sprintf("\n    WHEN given.made <= %s THEN coalesce(%d + nullif(%s, 0), 0)", recent, TimeUnchecked, unread)
 	}
+	one := within + strings.ReplaceAll(ahead, "given.made", "{made}::timestamptz")
+	if t.OnlyRecent {
+		age := min(t.Recent, cmp.Or(t.Retention, t.Recent)).Truncate(time.Second)
+		one = strings.Replace(within, "{low}", "statement_timestamp() - "+interval(age), 1)
+	}
 	return []string{
-		"{within}", within + strings.ReplaceAll(ahead, "given.made", "{made}::timestamptz"), "{all within}", allWithin + ahead,
+		"{within}", one, "{all within}", allWithin + ahead,
 		"{behind horizon}", clock, "{as inserted}", alias, "{recheck}", recheck,
 	}
 }

@@ -32,6 +32,9 @@ type Table struct {
 	Horizons Horizons
 	Recent   time.Duration
 
+	// OnlyRecent makes the claim of a single message insert nothing unless it is younger than Recent, which is cheaper to test.
+	OnlyRecent bool
+
 	// BabelQueue says that it is the table of BabelQueue: message_id, created_at, expires_at.
 	BabelQueue bool
 
