@@ -122,7 +122,7 @@ bench/quick: ## the same in a minute, printed only (ARGS=-markdown)
 bench/processor: ## what of it is processor time, in two minutes; printed only
 	cd integration && go run ./bench -processor $(ARGS)
 
-bench/regression: ## round trips, WAL and CPU time against a release, with and without a standby; printed only (3 minutes)
+bench/regression: ## round trips, WAL and CPU time against a release, with and without a standby; printed only (6 minutes)
 	go test -run '^$$' -bench . -benchtime 1x ./integration/bench/regression $(ARGS)
 
 bench/forget: ## txidem forget of 1 M ids against one DELETE; printed only

@@ -33,12 +33,12 @@ func BenchmarkAgainstRelease(b *testing.B) {
 	programs := [sides]string{before: old, after: release.WorkingTree(b).BuildDir(b, "probe"), control: old}
 	b.Run("standalone", func(b *testing.B) {
 		_, conn := startPrimary(b, "off")
-		compare(b, conn, programs, time.Duration(need.Size(3, 110))*time.Second)
+		compare(b, conn, programs, time.Duration(need.Size(3, 240))*time.Second)
 	})
 	b.Run("standby", func(b *testing.B) {
 		primary, conn := startPrimary(b, "on")
 		addStandby(b, primary, conn)
-		compare(b, conn, programs, time.Duration(need.Size(3, 50))*time.Second)
+		compare(b, conn, programs, time.Duration(need.Size(3, 100))*time.Second)
 	})
 }
 

@@ -77,13 +77,15 @@ func newScenarios(ctx context.Context, pool *pgxpool.Pool) (map[string]scenario,
 	_, createErr := pool.Exec(ctx, `CREATE TABLE effects (id bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY, cents bigint)`)
 	plain, plainErr := txidem.New(pool, &txidem.Config{Consumer: "bench-consumer-1"})
 	expiring, expiringErr := txidem.New(pool, &txidem.Config{Consumer: "bench-consumer-2", Retention: 30 * 24 * time.Hour})
+	// Another retention gives this scenario statements of its own, so that no build gains from sharing warm ones.
+	behind, behindErr := txidem.New(pool, &txidem.Config{Consumer: "bench-consumer-3", Retention: 31 * 24 * time.Hour})
 	sentAt, anHourAgo := txidem.WithMessageTime(time.Now()), txidem.WithMessageTime(time.Now().Add(-time.Hour))
 	return map[string]scenario{
 		"Process":           func(id string) (txidem.Outcome, error) { return plain.Process(ctx, id, insert) },
 		"Pipeline":          func(id string) (txidem.Outcome, error) { return plain.Pipeline(ctx, id, queueInsert) },
 		"Process+retention": func(id string) (txidem.Outcome, error) { return expiring.Process(ctx, id, insert, sentAt) },
-		"Process+backlog":   func(id string) (txidem.Outcome, error) { return expiring.Process(ctx, id, insert, anHourAgo) },
-	}, errors.Join(migrateErr, createErr, plainErr, expiringErr)
+		"Process+backlog":   func(id string) (txidem.Outcome, error) { return behind.Process(ctx, id, insert, anHourAgo) },
+	}, errors.Join(migrateErr, createErr, plainErr, expiringErr, behindErr)
 }
 
 const insertEffect = `INSERT INTO effects (cents) VALUES ($1)`
