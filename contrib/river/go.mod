@@ -7,7 +7,7 @@ require (
 	github.com/riverqueue/river v0.44.1
 	github.com/riverqueue/river/riverdriver/riverpgxv5 v0.44.1
 	github.com/riverqueue/river/rivertype v0.44.1
-	github.com/txidem/txidem-go v0.0.0-20261225065134-af38cb6d6841
+	github.com/txidem/txidem-go v0.0.0-20261225070941-3f875f34885c
 )
 
 require (
