@@ -40,7 +40,7 @@ type Middleware struct {
 }
 
 // New makes a Middleware over a Guard of txidem.New. It returns an error for a Guard that cannot store responses; see
-// [txidem.Guard.ValidateResults]. Its Observer is told about errors, which clients are not. The Guard's Consumer
+// [txidem.Guard.ValidateResults]. Its Observer receives the errors that clients do not see. The Guard's Consumer
 // is the name of the API: a key counts once for all handlers that share it, and no other messages should. Its RequireID
 // refuses requests without a key, its InFlightWait is how long a repetition waits for the first request before it is told to
 // come back, and its Retention is how long answers are kept.
