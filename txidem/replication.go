@@ -13,7 +13,7 @@ import (
 	"github.com/txidem/txidem-go/internal/sqlgen"
 )
 
-// ErrNotReplicated is returned when the message's record is committed on the primary, but no synchronous standby has
+// ErrNotReplicated is returned when the message's record may be committed on the primary, but no synchronous standby has
 // confirmed it, so a failover could still lose the record and the effect together. Have the message redelivered: it is then
 // a Duplicate, or runs again if both were lost. The error also matches [ErrCommitUnknown]. See docs/replication.md.
 var ErrNotReplicated = fmt.Errorf("%w: no synchronous standby has confirmed the record", ErrCommitUnknown)
