@@ -47,7 +47,7 @@ require (
 	github.com/twmb/franz-go v1.21.7
 	github.com/twmb/franz-go/pkg/kadm v1.18.0
 	github.com/twmb/franz-go/pkg/kmsg v1.14.0
-	github.com/txidem/txidem-go v0.0.0-20261225070941-3f875f34885c
+	github.com/txidem/txidem-go v0.0.0-20261225085816-0cffe9fe2d58
 	github.com/txidem/txidem-go/contrib/http v0.0.0-00010101000000-000000000000
 	github.com/txidem/txidem-go/contrib/kafka v0.0.0-00010101000000-000000000000
 	github.com/txidem/txidem-go/contrib/nats v0.0.0-00010101000000-000000000000
