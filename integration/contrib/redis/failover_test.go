@@ -6,7 +6,6 @@ import (
 	"os"
 	"path/filepath"
 	"strconv"
-	"strings"
 	"testing"
 
 	"github.com/redis/go-redis/v9"
@@ -14,7 +13,6 @@ import (
 
 	redisstore "github.com/txidem/txidem-go/contrib/redis"
 	"github.com/txidem/txidem-go/integration/harness/await"
-	"github.com/txidem/txidem-go/integration/harness/child"
 	"github.com/txidem/txidem-go/integration/harness/redisserver"
 	"github.com/txidem/txidem-go/txidem"
 	"github.com/txidem/txidem-go/txidemtest"
@@ -116,19 +114,9 @@ func startSentinel(t *testing.T, master *redisserver.Server) *redisserver.Server
 // In a Cluster each message is on the server of its key.
 func TestCluster(t *testing.T) {
 	t.Parallel()
-	firstBus, secondBus := strconv.Itoa(child.FreePort()), strconv.Itoa(child.FreePort())
-	first := redisserver.StartPlain(t, "--cluster-enabled", "yes", "--cluster-port", firstBus)
-	second := redisserver.StartPlain(t, "--cluster-enabled", "yes", "--cluster-port", secondBus, "--save", "")
-	require.NoError(t, connect(t, first).ClusterAddSlotsRange(t.Context(), 0, 8191).Err())
-	require.NoError(t, connect(t, second).ClusterAddSlotsRange(t.Context(), 8192, 16383).Err())
-	require.NoError(t, connect(t, first).Do(t.Context(), "CLUSTER", "MEET", "127.0.0.1", second.Port(), secondBus).Err())
-	for _, s := range []*redisserver.Server{first, second} {
-		node := connect(t, s)
-		await.Until(t, "the Cluster is complete", func() bool {
-			info := node.ClusterInfo(t.Context()).Val()
-			return strings.Contains(info, "cluster_state:ok") && strings.Contains(info, "cluster_slots_ok:16384")
-		})
-	}
+	nodes := redisserver.StartCluster(t, 2)
+	first, second := nodes[0], nodes[1]
+	require.NoError(t, connect(t, second).ConfigSet(t.Context(), "save", "").Err())
 	client := open(t, &redis.UniversalOptions{Addrs: []string{first.Addr(), second.Addr()}})
 	txidemtest.TestStore(t, func(t *testing.T) txidem.Store { return newStore(t, client, redisstore.Config{}) })
 	require.Positive(t, connect(t, first).DBSize(t.Context()).Val())

@@ -18,15 +18,20 @@ const program = "redis-server"
 
 // Node is a redis-server process on a free loopback port. Tests use [Start] instead.
 type Node struct {
+	path    string
 	args    []string
 	port    int
 	process *child.Process
 }
 
-// Launch starts a node that keeps its files in folder, and returns once it is ready. The first argument may be a
-// configuration file. The caller must kill the node.
+// Launch starts the redis-server on PATH with its files in folder, and returns once it is ready. The first argument may be
+// a configuration file. The caller must kill the node.
 func Launch(ctx context.Context, folder string, args ...string) (*Node, error) {
-	n := &Node{port: child.FreePort()}
+	return launch(ctx, program, folder, args)
+}
+
+func launch(ctx context.Context, path, folder string, args []string) (*Node, error) {
+	n := &Node{path: path, port: child.FreePort()}
 	n.args = slices.Concat(args, []string{"--port", strconv.Itoa(n.port), "--bind", "127.0.0.1", "--dir", folder})
 	if err := n.start(ctx); err != nil {
 		return nil, err
@@ -35,7 +40,7 @@ func Launch(ctx context.Context, folder string, args ...string) (*Node, error) {
 }
 
 func (n *Node) start(ctx context.Context) error {
-	cmd := exec.Command(program, n.args...)
+	cmd := exec.Command(n.path, n.args...)
 	process, err := child.Serve(ctx, cmd, func(ctx context.Context) error { return n.probe(ctx, cmd.Process.Pid) })
 	if err != nil {
 		return err
@@ -50,6 +55,8 @@ func (n *Node) probe(ctx context.Context, pid int) error {
 	defer func() { _ = client.Close() }()
 	info, err := client.Info(ctx).Result()
 	switch {
+	case redis.HasErrorPrefix(err, "unknown command"): // INFO is disabled
+		return client.Ping(ctx).Err()
 	case err != nil:
 		return err
 	case !strings.Contains(info, fmt.Sprintf("process_id:%d\r\n", pid)):

@@ -1,4 +1,7 @@
 // Package redisserver runs a real redis-server as a process that a test can kill.
+//
+// TXIDEM_REDIS selects the server for tests: a conda-forge package such as valkey-server=9.1, or "system" for the redis-server
+// on PATH. The default is Redis 8 from conda-forge, or the one on PATH where micromamba is missing.
 package redisserver
 
 import (
@@ -25,7 +28,7 @@ type Server struct {
 	tb testing.TB
 }
 
-// Need skips the test if Redis is not installed.
+// Need skips the test if [Launch] would find no server.
 func Need(tb testing.TB) {
 	tb.Helper()
 	need.Program(tb, program, "redis-server")
@@ -40,8 +43,7 @@ func Start(tb testing.TB, args ...string) *Server {
 // StartPlain is Start with Redis's default persistence settings.
 func StartPlain(tb testing.TB, args ...string) *Server {
 	tb.Helper()
-	Need(tb)
-	node, err := Launch(tb.Context(), tb.TempDir(), args...)
+	node, err := launch(tb.Context(), selected(tb), tb.TempDir(), args)
 	require.NoError(tb, err)
 	tb.Cleanup(node.Kill)
 	return &Server{Node: node, tb: tb}
