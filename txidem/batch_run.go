@@ -5,9 +5,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/jackc/pgx/v5"
+
+	"github.com/txidem/txidem-go/internal/progress"
 )
 
 // batchHandler does the work of the messages at some places of a batch.
@@ -225,6 +228,7 @@ func (b *batch) firstError() error {
 
 // tell tells the observer of every message.
 func (b *batch) tell(ctx context.Context, o Observer, start time.Time) {
+	progress.Note(ctx, slices.ContainsFunc(b.results, func(r Result) bool { return r.Err == nil && r.Outcome != Duplicate }))
 	if o == nil {
 		return
 	}

@@ -66,6 +66,9 @@ func (g *Guard) join(ctx context.Context, id string, opts []Option, query queryR
 		claiming, claim := e.begin(ctx, StepClaim, &e.Claim)
 		defer claim.unfinished()
 		outcome, err := g.joinUnobserved(claiming, &m, &o, query)
+		if err != nil {
+			err = beforeHandler(err, false)
+		}
 		claim.end(outcome, err)
 		e.TooOld = m.late
 		return outcomeOf(outcome, err)
@@ -185,7 +188,7 @@ func (g *Guard) glance(ctx context.Context, m *message, s session) (record, erro
 		found, err = g.lookOutside(bounded, m, s)
 	}
 	if err != nil && bounded.Err() != nil && ctx.Err() == nil {
-		err = g.inFlight(m.id, "no answer to the look at its record: the table is locked, or the server is away")
+		err = g.stalled(m.id, "no answer to the look at its record: the table is locked, or the server is away")
 	}
 	return found, err
 }

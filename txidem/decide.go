@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/txidem/txidem-go/internal/fault"
 	"github.com/txidem/txidem-go/internal/handlertx"
 	"github.com/txidem/txidem-go/internal/pgerr"
 )
@@ -70,6 +71,9 @@ func decide(f failure) (decision, error) {
 	if r.say != nil {
 		f.err = r.say(&f)
 	}
+	if f.phase == phaseOpen {
+		f.err = beforeHandler(f.err, f.closed)
+	}
 	return r.then, f.err
 }
 
@@ -125,13 +129,13 @@ var rules = []rule{
 	{"the handler met a conflict", phaseHandler, conflict, rerun, nil},
 	{
 		"the server ended the session", phaseHandler,
-		func(f *failure) bool { return f.closed && pgerr.Fatal(f.err) }, rerun, nil,
+		func(f *failure) bool { return f.closed && pgerr.Fatal(f.err) }, rerun, ofSystem,
 	},
 	{
 		"a statement of the handler was stale", phaseHandler,
 		func(f *failure) bool { return pgerr.StalePlan(f.err) }, rerunStale, nil,
 	},
-	{"the handler lost its connection", phaseHandler, connectionLost, rerun, nil},
+	{"the handler lost its connection", phaseHandler, connectionLost, rerun, ofSystem},
 	{"the handler failed", phaseHandler, always, finalHandler, nil},
 
 	{
@@ -141,7 +145,7 @@ var rules = []rule{
 	{"COMMIT is unknown without an id", phaseCommit, is(ErrCommitUnknown), finalUnknown, nothingToAsk},
 	{"the handler was too slow, and hid it", phaseCommit, lostToSlowness, finalHandler, tooSlow},
 	{"the handler's own deadline, or statement, closed the connection", phaseCommit, closedByHandler, finalHandler, withLost},
-	{"the connection was lost before COMMIT", phaseCommit, is(errConnLost), rerun, nil},
+	{"the connection was lost before COMMIT", phaseCommit, is(errConnLost), rerun, ofSystem},
 	{"the handler hid a failure", phaseCommit, is(ErrTxAborted), finalHandler, withFailed},
 	{"COMMIT met a conflict", phaseCommit, conflict, rerun, nil},
 	{"COMMIT was refused", phaseCommit, func(f *failure) bool { return pgerr.State(f.err) != "" }, finalHandler, nil},
@@ -153,7 +157,10 @@ var rules = []rule{
 		func(f *failure) bool { return slow(f) != nil }, finalHandler, tooSlow,
 	},
 	{"not committed, as the server answered", phaseRolledBack, answered, finalHandler, notStored},
-	{"not committed, the connection broke", phaseRolledBack, always, rerun, notStored},
+	{
+		"not committed, the connection broke", phaseRolledBack, always, rerun,
+		func(f *failure) error { return fault.AsSystem(notStored(f)) },
+	},
 }
 
 func always(*failure) bool { return true }
@@ -219,6 +226,8 @@ func nothingToAsk(f *failure) error {
 func contextEnded(f *failure) error {
 	return fmt.Errorf("txidem: not committed, the context ended: %w: %w", f.ctxErr, f.err)
 }
+
+func ofSystem(f *failure) error { return fault.AsSystem(f.err) }
 
 func interrupted(f *failure) error { return handlertx.Interrupted(f.err) }
 

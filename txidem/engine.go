@@ -153,7 +153,7 @@ func (r *run) transact(ctx context.Context, w work) attemptResult {
 func (g *Guard) acquire(ctx context.Context) (*pgxpool.Conn, error) {
 	conn, err := g.db.Acquire(ctx)
 	if err != nil {
-		return nil, g.whileHeld(ctx, withContext(ctx, "take a connection from the pool", err))
+		return nil, g.whileHeld(ctx, noConnection(ctx, err))
 	}
 	return g.withFormer(ctx, conn)
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/txidem/txidem-go/internal/fault"
 	"github.com/txidem/txidem-go/internal/handlertx"
 	"github.com/txidem/txidem-go/internal/pgerr"
 	"github.com/txidem/txidem-go/internal/sqlgen"
@@ -29,7 +30,7 @@ var (
 	// ErrCommitUnknown is returned when the connection broke while COMMIT was under way and it could not be found out
 	// whether the transaction was committed. Have the message redelivered: if it was, the redelivery is a Duplicate. For a
 	// message without an id nothing can find out, and a redelivery runs the handler again.
-	ErrCommitUnknown = errors.New("txidem: outcome of COMMIT is unknown")
+	ErrCommitUnknown = fault.AsSystem(errors.New("txidem: outcome of COMMIT is unknown"))
 
 	// ErrTxAborted is returned when a statement of the handler failed on the server and the handler returned nil all the
 	// same: the statement's error is in the chain. PostgreSQL would have turned the COMMIT into a rollback, so it was not
@@ -37,12 +38,12 @@ var (
 	ErrTxAborted = errors.New("txidem: the transaction is aborted")
 
 	// ErrNoTable is returned when the record table does not exist. Apply the migrations.
-	ErrNoTable = errors.New("txidem: record table does not exist")
+	ErrNoTable = fault.AsOutage(errors.New("txidem: record table does not exist"))
 
 	// ErrNoRecord is returned when the claim inserted nothing and there is no record either: the record was deleted at this
 	// very moment, or a trigger, rule or row security policy on the table keeps rows out. The handler did not run, or
 	// nothing of what it queued in a pipeline.
-	ErrNoRecord = errors.New("txidem: claim made no record")
+	ErrNoRecord = fault.AsSystem(errors.New("txidem: claim made no record"))
 
 	// ErrTooOld is returned when the message has no record and is older than [Config.Retention], or than records that were
 	// removed under a shorter retention: it may have been processed before. The handler did not run. Not [Retryable]. See
@@ -58,7 +59,7 @@ var (
 	// ErrNoPartition is returned when the table has no partition for the time of the message. The handler did not run. Run
 	// Maintain of package migrations. It is [Retryable], unless the message is more than two days old and precedes the first
 	// partition: only the first run of Maintain creates those, so it has to know the longest retention.
-	ErrNoPartition = errors.New("txidem: there is no partition for the time of the message")
+	ErrNoPartition = fault.AsSystem(errors.New("txidem: there is no partition for the time of the message"))
 
 	// ErrFromFuture is returned when the time of the message is more than five minutes ahead of the server's clock: its
 	// record would expire while it can still come again. The handler did not run. Not [Retryable]: correct the producer's
@@ -112,7 +113,8 @@ type InFlightError struct {
 	Wait     time.Duration // Config.InFlightWait, or 0 when the message's record has no processed_at
 	Cause    string        // what held it, as far as the server said
 
-	copy bool // it was a copy of the message, as the server said
+	copy    bool // it was a copy of the message, as the server said
+	stalled bool // the table was locked, or the server did not respond
 }
 
 func (e *InFlightError) Error() string {
@@ -120,7 +122,9 @@ func (e *InFlightError) Error() string {
 }
 
 // Is makes errors.Is(err, ErrInFlight) true.
-func (e *InFlightError) Is(target error) bool { return target == ErrInFlight }
+func (e *InFlightError) Is(target error) bool {
+	return target == ErrInFlight || e.stalled && target == fault.ErrOutage
+}
 
 // ConfigError says which field of a Config was refused.
 type ConfigError struct {
@@ -133,7 +137,7 @@ func (e *ConfigError) Error() string { return "txidem: Config: " + e.Field + " "
 // claimError translates an error of the claim. expired says that it took longer than claimTime.
 func (g *Guard) claimError(ctx context.Context, expired bool, id string, err error) error {
 	if expired && ctx.Err() == nil {
-		return g.inFlight(id, "no answer to the claim: copies took over from each other, the table is locked, "+
+		return g.stalled(id, "no answer to the claim: copies took over from each other, the table is locked, "+
 			"or the server is away")
 	}
 	if waitedInVain(err) && ctx.Err() == nil {
@@ -168,7 +172,7 @@ func (g *Guard) lockedOut(id string, err error) error {
 		cause += ", and statement_timeout, or a cancel, has ended the wait"
 	}
 	e := g.inFlight(id, cause)
-	e.copy = !onTable
+	e.copy, e.stalled = !onTable, onTable
 	return e
 }
 

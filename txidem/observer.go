@@ -5,6 +5,8 @@ import (
 	"errors"
 	"log/slog"
 	"time"
+
+	"github.com/txidem/txidem-go/internal/progress"
 )
 
 // Observer is told what became of a message, once for each delivery of it, and in a batch once for each of its messages,
@@ -102,6 +104,7 @@ func (o Observer) observe(ctx context.Context, e *DeliveryEvent, run func() (Out
 	e.Err = errUnfinished
 	defer func() {
 		e.Total = time.Since(start)
+		progress.Note(ctx, e.Err == nil && e.Outcome != Duplicate)
 		o.tell(ctx, *e)
 	}()
 	e.Outcome, e.Err = run()

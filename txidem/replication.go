@@ -16,7 +16,7 @@ import (
 // ErrNotReplicated is returned when the message's record may be committed on the primary, but no synchronous standby has
 // confirmed it, so a failover could still lose the record and the effect together. Have the message redelivered: it is then
 // a Duplicate, or runs again if both were lost. The error also matches [ErrCommitUnknown]. See docs/replication.md.
-var ErrNotReplicated = fmt.Errorf("%w: no synchronous standby has confirmed the record", ErrCommitUnknown)
+var ErrNotReplicated = Unavailable(fmt.Errorf("%w: no synchronous standby has confirmed the record", ErrCommitUnknown))
 
 var (
 	errWaitCancelled = fmt.Errorf("%w: the wait was cancelled on the server: check pg_stat_replication, and have the message "+

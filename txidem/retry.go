@@ -2,7 +2,6 @@ package txidem
 
 import (
 	"errors"
-	"math/rand/v2"
 	"time"
 
 	"github.com/txidem/txidem-go/internal/handlertx"
@@ -60,69 +59,4 @@ func RetryAfter(err error) time.Duration {
 		return max(inFlight.Wait, minRetryAfter)
 	}
 	return minRetryAfter
-}
-
-// Action is what a consumer tells its broker about a message. The zero value is none of them.
-type Action int
-
-const (
-	// Ack means that the message is done with.
-	Ack Action = iota + 1
-
-	// Redeliver means that the message is to be delivered again, after [Settlement.After].
-	Redeliver
-
-	// Park means that no redelivery helps: put the message where somebody looks at it, a dead letter queue, and ack it.
-	Park
-)
-
-// String returns "ack", "redeliver", "park", or "none" for anything else.
-func (a Action) String() string {
-	switch a {
-	case Ack:
-		return "ack"
-	case Redeliver:
-		return "redeliver"
-	case Park:
-		return "park"
-	default:
-		return "none"
-	}
-}
-
-// Settlement is what [Settle] says.
-type Settlement struct {
-	Action Action // what to tell the broker
-
-	// After is when to deliver the message again; 0 unless Action is Redeliver.
-	After time.Duration
-
-	// InFlight says that the error is ErrInFlight: a copy of the message is at work, as far as was seen, and this is no
-	// failure: where the broker counts deliveries and drops a message after so many, it should not count.
-	InFlight bool
-}
-
-// Settle says what a consumer tells its broker after a delivery that ended in err, nil included. deliveries is how often the
-// broker has delivered the message, this time included, or 0 where that is not known.
-//
-// The time to the next delivery begins with [RetryAfter] and doubles with each delivery, up to a minute. For a copy in
-// flight it does not grow: it is there to be found done. It is drawn from the upper half, so that messages that failed
-// together do not come back together. How many deliveries are too many is for the broker, or the caller, to say: Park only
-// follows from an error that is not [Retryable].
-func Settle(err error, deliveries int) Settlement {
-	switch {
-	case err == nil:
-		return Settlement{Action: Ack}
-	case !Retryable(err):
-		return Settlement{Action: Park}
-	}
-	inFlight := errors.Is(err, ErrInFlight)
-	after := RetryAfter(err)
-	if !inFlight {
-		for n := 1; n < deliveries && after < maxRetryAfter; n++ {
-			after = min(2*after, maxRetryAfter)
-		}
-	}
-	after = after/2 + rand.N(after/2+1) //nolint:gosec // jitter, not a secret
-	return Settlement{Action: Redeliver, After: after, InFlight: inFlight}
 }

@@ -100,7 +100,7 @@ func (s *overSQL) attempt(ctx context.Context, r *run) attemptResult {
 	defer claim.unfinished()
 	conn, err := s.db.Conn(opening)
 	if err != nil {
-		err = withContext(opening, "take a connection from the pool", err)
+		err = noConnection(opening, err)
 		claim.end(0, err)
 		return r.notOpened(opening, err, brokenSQL(err))
 	}

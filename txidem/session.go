@@ -96,7 +96,7 @@ func lendSQL(db *sql.DB) lender {
 	return func(ctx context.Context, fn func(s session) error) (closed bool, err error) {
 		conn, err := db.Conn(ctx)
 		if err != nil {
-			return false, withContext(ctx, "take a connection from the pool", err)
+			return false, noConnection(ctx, err)
 		}
 		defer conn.Close() //nolint:errcheck // gives it back
 		s := session{sql: conn}

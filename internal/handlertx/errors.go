@@ -26,6 +26,9 @@ type setupError struct{ misuse }
 // processed once the program is corrected.
 func Setup(text string) error { return &setupError{misuse{text: text}} }
 
+// IsSetup reports whether err was made by [Setup].
+func IsSetup(err error) bool { return errors.As(err, new(*setupError)) }
+
 // interruptedError is the error of a handler whose context ended.
 type interruptedError struct{ error }
 

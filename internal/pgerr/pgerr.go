@@ -45,10 +45,13 @@ const (
 	classConstraint    = "23"
 	classTransaction   = "25"
 	classAuthorization = "28"
+	classSchema        = "3F"
 	classRollback      = "40"
 	classSyntax        = "42"
 	classCheckOption   = "44"
+	classResources     = "53"
 	classShutdown      = "57P"
+	classSystem        = "58"
 	classPLpgSQL       = "P0"
 )
 
@@ -116,6 +119,26 @@ func refusedForNow(state string) bool {
 	default:
 		return state != UnknownDatabase
 	}
+}
+
+// OfConnecting reports whether pgx could not open a connection, for whatever reason.
+func OfConnecting(err error) bool { return errors.As(err, new(*pgconn.ConnectError)) }
+
+// CannotWrite reports whether the server is read-only, has run out of disk or memory, or has an I/O error.
+func CannotWrite(err error) bool {
+	state := State(err)
+	return state == ReadOnly || class(state) == classResources || class(state) == classSystem
+}
+
+// OfSchema reports whether a statement is malformed, or needs an object or a privilege that is missing. A row that violates
+// a row security policy, and a malformed search query, have SQLSTATEs of the same class but depend on the data.
+func OfSchema(err error) bool {
+	var pgErr *pgconn.PgError
+	if errors.As(err, &pgErr) && (pgErr.Routine == "ExecWithCheckOptions" || pgErr.File == "tsquery.c") {
+		return false
+	}
+	of := class(State(err))
+	return of == classSyntax || of == classSchema
 }
 
 // Unavailable reports whether the server lacks a function or view, or the role may not use it.

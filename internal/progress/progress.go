@@ -1,0 +1,27 @@
+// Package progress lets the consumer policy see whether a handler ran. A wrapped handler also returns nil for a duplicate,
+// which says nothing about whether the handler works.
+package progress
+
+import (
+	"context"
+	"sync/atomic"
+)
+
+// Report collects the deliveries made with one context. It is safe for concurrent use.
+type Report struct {
+	Delivered atomic.Bool // a message was passed to txidem
+	Handled   atomic.Bool // it neither failed nor was a duplicate
+}
+
+type key struct{}
+
+// Watch returns a context whose deliveries are noted in r.
+func Watch(ctx context.Context, r *Report) context.Context { return context.WithValue(ctx, key{}, r) }
+
+// Note records a delivery, if ctx is watched.
+func Note(ctx context.Context, handled bool) {
+	if r, ok := ctx.Value(key{}).(*Report); ok {
+		r.Delivered.Store(true)
+		r.Handled.CompareAndSwap(false, handled)
+	}
+}

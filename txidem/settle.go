@@ -1,0 +1,107 @@
+package txidem
+
+import (
+	"errors"
+	"math/rand/v2"
+	"time"
+
+	"github.com/txidem/txidem-go/internal/fault"
+)
+
+// Action is what a consumer tells its broker about a message. The zero value is none of them.
+type Action int
+
+const (
+	// Ack means that the message is done with.
+	Ack Action = iota + 1
+
+	// Redeliver means that the message is to be delivered again, after [Settlement.After].
+	Redeliver
+
+	// Park means that no redelivery helps: put the message where somebody looks at it, a dead letter queue, and ack it.
+	Park
+)
+
+// String returns "ack", "redeliver", "park", or "none" for anything else.
+func (a Action) String() string {
+	switch a {
+	case Ack:
+		return "ack"
+	case Redeliver:
+		return "redeliver"
+	case Park:
+		return "park"
+	default:
+		return "none"
+	}
+}
+
+// Settlement is what [Settle] says.
+type Settlement struct {
+	Action Action // what to tell the broker
+
+	// After is when to deliver the message again; 0 unless Action is Redeliver.
+	After time.Duration
+
+	// InFlight says that the error is ErrInFlight: a copy of the message is at work, as far as was seen, and this is no
+	// failure: where the broker counts deliveries and drops a message after so many, it should not count.
+	InFlight bool
+
+	// System is set when the failure is probably not the message's fault: the database is unavailable or read-only; a table,
+	// column or privilege is missing; or the error is marked with [Unavailable]. Action is Redeliver. Do not count the
+	// delivery towards a limit, and stop fetching until a retry of the message ends otherwise.
+	System bool
+}
+
+// Settle says what a consumer tells its broker after a delivery that ended in err, nil included. deliveries is how often the
+// broker has delivered the message, this time included, or 0 if that is unknown. Delays follow the zero [Backoff].
+//
+// The caller decides how many deliveries are too many: Park only follows from an error that is not [Retryable].
+func Settle(err error, deliveries int) Settlement { return Backoff{}.Settle(err, deliveries) }
+
+// Backoff sets the delay before a failed message is retried. The delay doubles with each delivery, and is then shortened by up
+// to half at random, so that messages that failed together do not return together. It does not apply to [ErrInFlight], which
+// always waits for up to [RetryAfter].
+type Backoff struct {
+	// Initial is the delay after the first failure. Default 1 s, or Max if that is less.
+	Initial time.Duration
+
+	// Max is the longest delay. Default 1 minute, or Initial if that is more.
+	Max time.Duration
+}
+
+// Settle is the function [Settle] with the delays of b.
+func (b Backoff) Settle(err error, deliveries int) Settlement {
+	switch {
+	case err == nil:
+		return Settlement{Action: Ack}
+	case !Retryable(err):
+		return Settlement{Action: Park}
+	}
+	s := Settlement{Action: Redeliver, InFlight: errors.Is(err, ErrInFlight), System: fault.Of(err) != fault.Message}
+	if s.InFlight {
+		s.After = jitter(RetryAfter(err))
+	} else {
+		s.After = b.Delay(deliveries)
+	}
+	return s
+}
+
+// Delay returns the delay after the given number of failures.
+func (b Backoff) Delay(failures int) time.Duration {
+	if b.Initial <= 0 {
+		b.Initial = minRetryAfter
+	}
+	if b.Max <= 0 {
+		b.Max = max(maxRetryAfter, b.Initial)
+	}
+	delay := min(b.Initial, b.Max)
+	for n := 1; n < failures && delay < b.Max; n++ {
+		delay += min(delay, b.Max-delay) // doubles without overflow
+	}
+	return jitter(delay)
+}
+
+func jitter(d time.Duration) time.Duration {
+	return d - rand.N(d/2+1) //nolint:gosec // jitter, not a secret
+}
