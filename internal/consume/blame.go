@@ -1,0 +1,118 @@
+package consume
+
+import (
+	"time"
+
+	"github.com/txidem/txidem-go/internal/fault"
+	"github.com/txidem/txidem-go/internal/progress"
+)
+
+// The rules for whether a failure counts against its message.
+//
+// An outage never does. A failure of class Program or System is suspect: a bad release and a run of poison messages look the
+// same until some message succeeds. So suspects are held while a few more are fetched, and a message is blamed when it fails
+// although a handler that started later has succeeded.
+
+// history is what the breaker knows about one delivery.
+type history struct {
+	held      fault.Class // fault.Message unless the latest failure was not counted
+	started   tick        // the start of the latest attempt
+	suspected tick        // a success that starts after this shows that the system works
+	outrun    bool        // there was such a success before the latest attempt started
+}
+
+// begin records the start of an attempt.
+func (b *breaker) begin(h *history) {
+	b.update(func() { h.started, h.outrun = b.now, h.suspected != 0 && b.proven > h.suspected })
+}
+
+// observe records what an attempt showed about the handler. Duplicates, and messages that the program filters out before it
+// calls txidem, also succeed in a bad release.
+func (b *breaker) observe(h *history, report *progress.Report, succeeded bool) {
+	b.update(func() {
+		b.guarded = b.guarded || report.Delivered.Load()
+		if succeeded && (report.Handled.Load() || !b.guarded) {
+			b.proven, b.run = max(b.proven, h.started), 0
+		}
+	})
+}
+
+// excuse records the result of an attempt, and reports whether it is a failure that does not count. retried says that the
+// message may have failed in the same way in an earlier delivery.
+func (b *breaker) excuse(h *history, class fault.Class, err error, retried bool) (excused bool) {
+	b.update(func() {
+		if h.held == fault.Outage && class < fault.System && h.started > b.recovered {
+			b.outage, b.recovered = nil, b.now
+		}
+		b.unhold(h)
+		switch class {
+		case fault.Message:
+		case fault.Program:
+			excused = b.excuseProgram(h, err, retried)
+		case fault.System:
+			excused = b.excuseSystem(h, err)
+		case fault.Outage:
+			excused = true
+			if h.started > b.recovered { // otherwise it belongs to the outage that has just ended
+				b.outage = err
+			}
+		}
+		if excused {
+			h.held = class
+			b.held[class]++
+		}
+	})
+	return excused
+}
+
+// excuseProgram blames the first few failures of a run, so that a lone poison message is dead-lettered on an idle queue.
+func (b *breaker) excuseProgram(h *history, err error, retried bool) bool {
+	if h.suspected == 0 {
+		h.suspected = h.started
+		// A broker redelivers poison messages in a row, after the healthy ones around them are gone. That is no new run.
+		h.outrun = b.proven > h.started || retried && b.proven != 0 && b.run <= tolerated
+	}
+	if h.outrun {
+		return false
+	}
+	b.run, b.suspect = b.run+1, err
+	return b.run > tolerated
+}
+
+// excuseSystem asks for a new success before each failure that it counts.
+func (b *breaker) excuseSystem(h *history, err error) bool {
+	h.suspected = b.now
+	if !h.outrun {
+		b.run, b.suspect = b.run+1, err
+	}
+	return !h.outrun
+}
+
+func (b *breaker) unhold(h *history) {
+	if h.held != fault.Message {
+		b.held[h.held]--
+		h.held = fault.Message
+	}
+}
+
+// cleared reports whether the system has been seen to work since a held message failed.
+func (b *breaker) cleared(h *history) bool {
+	if h.held == fault.Outage {
+		return b.recovered > h.started
+	}
+	return b.proven > h.suspected
+}
+
+// presumeCrash reports whether a message that arrives past GiveUpAfter is dead-lettered without an attempt. Messages that crash
+// workers are few; when many arrive, restarts during a pause or a redrive have raised the broker's count. If one is tried and
+// does crash the process, the next process starts with a new allowance.
+func (b *breaker) presumeCrash() (presumed bool) {
+	b.update(func() {
+		if time.Since(b.untriedSince) > time.Minute {
+			b.untried, b.untriedSince = 0, time.Now()
+		}
+		b.untried++
+		presumed = b.untried <= tolerated && b.outage == nil && b.suspects() == 0
+	})
+	return presumed
+}

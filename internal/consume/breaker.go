@@ -1,0 +1,135 @@
+package consume
+
+import (
+	"context"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/txidem/txidem-go/internal/fault"
+	"github.com/txidem/txidem-go/txidem"
+)
+
+const (
+	// tolerated is how many suspect failures in a row do not pause the consumer.
+	tolerated = 3
+
+	// MaxSuspects is how many messages are held while the consumer looks for one that succeeds.
+	MaxSuspects = 32
+
+	// MaxKept is how many messages may wait in the process, for any reason, before fetching stops.
+	MaxKept = 1000
+)
+
+var errBacklog = fmt.Errorf("%d messages are waiting for a retry or for their dead letter to be stored: see the log", MaxKept)
+
+// tick orders the events of one consumer. Zero means never.
+type tick uint64
+
+// breaker pauses and resumes a consumer; blame.go has the rules that drive it. Its mutex also guards every history.
+type breaker struct {
+	announce func(txidem.Cause, error)
+
+	mu        sync.Mutex
+	changed   chan struct{} // closed at the next change; nil if nobody waits
+	announced txidem.Cause
+	stopping  <-chan struct{}
+
+	now       tick
+	proven    tick // the start of the latest attempt whose handler succeeded
+	recovered tick // the end of the latest outage
+	guarded   bool // the handler is known to use txidem
+
+	held map[fault.Class]int // messages whose latest failure was not counted
+	kept int
+	run  int // suspect failures since a handler last succeeded
+
+	outage, suspect, broker error
+
+	untried      int // messages dead-lettered without an attempt since untriedSince
+	untriedSince time.Time
+}
+
+func newBreaker(announce func(txidem.Cause, error)) *breaker {
+	return &breaker{announce: announce, held: map[fault.Class]int{}}
+}
+
+func (b *breaker) suspects() int { return b.held[fault.Program] + b.held[fault.System] }
+
+func (b *breaker) admits() bool {
+	return b.outage == nil && b.suspects() < MaxSuspects && b.kept < MaxKept
+}
+
+// pause returns why the consumer is paused, if it is.
+func (b *breaker) pause() (txidem.Cause, error) {
+	switch {
+	case b.outage != nil:
+		return txidem.CauseUnavailable, b.outage
+	case b.run > tolerated && b.held[fault.Program] > 0:
+		return txidem.CauseHandler, b.suspect
+	case b.run > tolerated && b.held[fault.System] > 0:
+		return txidem.CauseUnavailable, b.suspect
+	case b.broker != nil:
+		return txidem.CauseBroker, b.broker
+	case b.kept >= MaxKept, b.announced == txidem.CauseBacklog && b.kept > MaxKept*9/10: // do not flap at the limit
+		return txidem.CauseBacklog, errBacklog
+	default:
+		return "", nil
+	}
+}
+
+// update applies a change, wakes the waiters and announces a new state. Announcing under the mutex keeps events in order.
+func (b *breaker) update(change func()) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.now++
+	change()
+	if b.held[fault.Outage] == 0 {
+		b.outage = nil // no message is left to probe with
+	}
+	if b.changed != nil {
+		close(b.changed)
+		b.changed = nil
+	}
+	select {
+	case <-b.stopping: // giving messages back is not a recovery
+	default:
+		if cause, err := b.pause(); cause != b.announced {
+			b.announced = cause
+			b.announce(cause, err)
+		}
+	}
+}
+
+func (b *breaker) announceUntil(stopping <-chan struct{}) { b.update(func() { b.stopping = stopping }) }
+
+func (b *breaker) setBroker(err error) { b.update(func() { b.broker = err }) }
+
+func (b *breaker) addKept(n int) { b.update(func() { b.kept += n }) }
+
+// poll evaluates a condition under the mutex. The channel is closed at the next change.
+func (b *breaker) poll(condition func() bool) (bool, <-chan struct{}) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.changed == nil {
+		b.changed = make(chan struct{})
+	}
+	return condition(), b.changed
+}
+
+// await waits for the condition or the timeout. It returns false when ctx has ended.
+func (b *breaker) await(ctx context.Context, timeout <-chan time.Time, condition func() bool) bool {
+	for ctx.Err() == nil {
+		reached, changed := b.poll(condition)
+		if reached {
+			return true
+		}
+		select {
+		case <-changed:
+		case <-ctx.Done():
+		case <-timeout:
+			return true
+		}
+	}
+	return false
+}

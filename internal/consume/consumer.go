@@ -1,0 +1,111 @@
+// Package consume is the consumer policy: it decides what follows a delivery. A broker adapter only fetches, extends, acks,
+// delays and publishes. docs/policy.md describes the behavior.
+//
+// An adapter calls [New] and [Consumer.Run]. Its fetch loops call [Consumer.Admit] before each fetch, [Consumer.Fetched]
+// after it, and [Consumer.Process] for each message. One that schedules attempts itself uses [Delivery] instead of Process.
+package consume
+
+import (
+	"context"
+	"log/slog"
+	"sync"
+	"time"
+
+	"github.com/txidem/txidem-go/txidem"
+)
+
+// Consumer is the policy's state for one call of an adapter's Consume. It is safe for concurrent use.
+type Consumer struct {
+	// Config has its defaults. The start-up check may set GiveUpAfter from the broker's settings.
+	Config
+
+	// AckDeadline is how long the broker waits for Message.Extend before it redelivers. Set it before the first message.
+	// If it is zero, Extend is never called.
+	AckDeadline time.Duration
+
+	slots   chan struct{} // one element per running attempt
+	breaker *breaker
+	kept    sync.WaitGroup // messages that outlive their call of Process
+}
+
+// New returns a Consumer, or a *txidem.ConfigError.
+func New(cfg Config) (*Consumer, error) {
+	if err := cfg.validate(); err != nil {
+		return nil, err
+	}
+	c := &Consumer{Config: cfg.withDefaults()}
+	c.slots = make(chan struct{}, c.Concurrency)
+	c.breaker = newBreaker(c.announce)
+	return c, nil
+}
+
+// Run calls check and then fetch, and reports the start and the end. When fetch returns, Run cancels its context and waits
+// until every message is settled or given back.
+func (c *Consumer) Run(ctx context.Context, check, fetch func(context.Context) error) (err error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer func() {
+		cancel()
+		c.Wait()
+		c.emit(ctx, txidem.ConsumerEvent{Kind: txidem.ConsumerStopped, Err: err})
+	}()
+	if err := check(ctx); err != nil {
+		return err
+	}
+	c.Start(ctx)
+	return fetch(ctx)
+}
+
+// Start reports that the consumer runs until ctx ends. Call it instead of Run when a framework owns the fetch loop.
+func (c *Consumer) Start(ctx context.Context) {
+	c.breaker.announceUntil(ctx.Done())
+	c.emit(ctx, txidem.ConsumerEvent{Kind: txidem.ConsumerStarted})
+}
+
+// Wait returns when the messages that Process kept are settled or given back. Process must not be running.
+func (c *Consumer) Wait() { c.kept.Wait() }
+
+// Admit waits until the adapter may fetch. It returns false when ctx has ended.
+func (c *Consumer) Admit(ctx context.Context) bool {
+	return c.breaker.await(ctx, nil, c.breaker.admits)
+}
+
+// Admitting is Admit without waiting. The channel is closed when the result may have changed.
+func (c *Consumer) Admitting() (bool, <-chan struct{}) { return c.breaker.poll(c.breaker.admits) }
+
+// Fetched takes the error of a fetch or reconnect that will be repeated, or nil when the broker has responded. An error is
+// logged and makes the consumer unhealthy until the next nil; Fetched then waits a second.
+func (c *Consumer) Fetched(ctx context.Context, err error) {
+	if ctx.Err() != nil {
+		return
+	}
+	c.breaker.setBroker(err)
+	if err != nil {
+		c.Log(ctx, slog.LevelWarn, "fetch failed; retrying", slog.Any("error", err))
+		Sleep(ctx, time.Second)
+	}
+}
+
+// Acquire waits until fewer than Concurrency attempts run, and takes a slot. It returns false when ctx has ended.
+func (c *Consumer) Acquire(ctx context.Context) bool {
+	if ctx.Err() != nil {
+		return false
+	}
+	select {
+	case c.slots <- struct{}{}:
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}
+
+// Release frees the slot that Acquire took.
+func (c *Consumer) Release() { <-c.slots }
+
+// Sleep waits for d. It returns false when ctx has ended.
+func Sleep(ctx context.Context, d time.Duration) bool {
+	select {
+	case <-ctx.Done():
+	case <-time.After(d):
+	}
+	return ctx.Err() == nil
+}
