@@ -1,10 +1,14 @@
 package envelope
 
 import (
+	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"strconv"
+
+	"github.com/txidem/txidem-go/internal/consume/payload"
 )
 
 // MaxSize is the length of the longest envelope, in bytes: 512 MiB, the largest message that RabbitMQ can be configured to
@@ -18,7 +22,7 @@ var (
 	deadLetterKeys = []string{"reason", "error", "exception", "failed_at", "original_queue", "attempts", "lang"}
 )
 
-// Decode reads one envelope from body. The result shares no memory with body.
+// Decode reads one envelope from body, ignoring a leading UTF-8 byte order mark. The result shares no memory with body.
 //
 // It refuses, with an [*Error] and a zero Envelope:
 //   - a body longer than [MaxSize], or nested more than 10,000 levels deep (ErrMalformed);
@@ -46,6 +50,7 @@ func Decode(body []byte) (Envelope, error) {
 	if err := checkSize(body); err != nil {
 		return Envelope{}, err
 	}
+	body = bytes.TrimPrefix(body, []byte("\ufeff"))
 	if err := checkSyntax(body); err != nil {
 		return Envelope{}, err
 	}
@@ -81,8 +86,9 @@ func checkSyntax(body []byte) error {
 	if err := json.Unmarshal(body, &whole); err != nil {
 		return &Error{
 			Kind: ErrMalformed,
-			Detail: "the body is not one JSON value; it was cut off, is nested more than 10,000 levels deep, or is not an " +
-				"envelope: look at what the producer sends",
+			Detail: cmp.Or(payload.Misencoding(body),
+				"the body is not one JSON value; it was cut off, is nested more than 10,000 levels deep, or is not an "+
+					"envelope: look at what the producer sends"),
 			Cause: err,
 		}
 	}

@@ -88,7 +88,7 @@ var refusals = map[string]struct {
 }{
 	"trailing data":        {`"lang":"php"}}`, `"lang":"php"}} {}`, envelope.ErrMalformed, ""},
 	"cut off":              {`"lang":"php"}}`, `"lang":"php"}`, envelope.ErrMalformed, ""},
-	"byte order mark":      {`{"job"`, "\ufeff" + `{"job"`, envelope.ErrMalformed, ""},
+	"two byte order marks": {`{"job"`, "\ufeff\ufeff" + `{"job"`, envelope.ErrMalformed, ""},
 	"meta is no object":    {`"meta":{`, `"meta":"x","other":{`, envelope.ErrMalformed, "meta"},
 	"dead_letter no obj.":  {`"dead_letter":{`, `"dead_letter":true,"other":{`, envelope.ErrMalformed, "dead_letter"},
 	"data is a list":       {`"data":{}`, `"data":[]`, envelope.ErrMalformed, "data"},
@@ -227,6 +227,24 @@ func TestDecodeAccepts(t *testing.T) {
 // nested returns an object of the given depth.
 func nested(depth int) string {
 	return strings.Repeat(`{"a":`, depth-1) + "{}" + strings.Repeat("}", depth-1)
+}
+
+func TestDecodeIgnoresAByteOrderMark(t *testing.T) {
+	t.Parallel()
+	want, err := envelope.Decode([]byte(valid))
+	require.NoError(t, err)
+	got, err := envelope.Decode([]byte("\ufeff" + valid))
+	require.NoError(t, err)
+	require.Equal(t, want, got)
+}
+
+func TestDecodeNamesTheEncoding(t *testing.T) {
+	t.Parallel()
+	for body, cause := range map[string]string{"": "empty", "\xff\xfe{\x00}\x00": "UTF-16", "\x1f\x8b\x08": "gzip"} {
+		_, err := envelope.Decode([]byte(body))
+		require.ErrorIs(t, err, envelope.ErrMalformed)
+		require.ErrorContains(t, err, cause)
+	}
 }
 
 func TestDecodeReadsMissingMembersAsZero(t *testing.T) {

@@ -28,6 +28,7 @@ func FuzzDecode(f *testing.F) {
 			require.Zero(t, e)
 			return
 		}
+		body = bytes.TrimPrefix(body, []byte("\ufeff"))
 		require.True(t, json.Valid(body))
 		require.Equal(t, unquote(rawID(t, body)), e.ID(), "the id is what the body says")
 		checkStable(t, body, e)

@@ -7,9 +7,8 @@ import (
 	"slices"
 )
 
-// diagnose returns the likely reason why body did not decode, and the next step.
-func diagnose(body []byte) string {
-	var text string
+// Misencoding explains a body that is not JSON because it is empty or in a known encoding. Otherwise it returns "".
+func Misencoding(body []byte) string {
 	switch {
 	case len(bytes.TrimSpace(body)) == 0:
 		return "the body is empty (check the producer)"
@@ -21,6 +20,16 @@ func diagnose(body []byte) string {
 		return "the body appears to have schema registry framing (use the registry's deserializer in a handler of raw messages)"
 	case isBase64JSON(bytes.Trim(body, `"`)):
 		return "the body is base64-encoded JSON (make the producer send plain JSON)"
+	}
+	return ""
+}
+
+// diagnose returns the likely reason why body did not decode, and the next step.
+func diagnose(body []byte) string {
+	var text string
+	switch cause := Misencoding(body); {
+	case cause != "":
+		return cause
 	case !json.Valid(body):
 		return "the body is not valid JSON (it is truncated or in another format)"
 	case json.Unmarshal(body, &text) == nil && isDocument([]byte(text)):
