@@ -1,11 +1,12 @@
-// Package natsserver runs a real NATS server with JetStream, as a process that a test can kill: the program that imports it,
-// started again.
+// Package natsserver runs a real NATS server with JetStream, as a process that a test can kill. By default that is the test
+// binary, started again. Set TXIDEM_NATS_SERVER to the path of a nats-server binary to test another version.
 package natsserver
 
 import (
 	"fmt"
 	"os"
-	"strconv"
+	"os/exec"
+	"path/filepath"
 	"testing"
 
 	"github.com/nats-io/nats-server/v2/server"
@@ -16,25 +17,22 @@ import (
 	"github.com/txidem/txidem-go/integration/harness/child"
 )
 
-// The environment of a server.
 const (
-	envFolder = "TXIDEM_NATS_FOLDER"
-	envPort   = "TXIDEM_NATS_PORT"
+	envProgram = "TXIDEM_NATS_SERVER"
+	envConfig  = "TXIDEM_NATS_CONFIG" // the configuration file of a child process
 )
 
-// init makes this process a server when the environment says so. It does not return then.
+// init turns a child process into a server, in which case it does not return.
 func init() {
-	if folder := os.Getenv(envFolder); folder != "" {
-		serve(folder, os.Getenv(envPort))
+	file := os.Getenv(envConfig)
+	if file == "" {
+		return
 	}
-}
-
-func serve(folder, port string) {
-	number, err := strconv.Atoi(port)
+	options, err := server.ProcessConfigFile(file)
 	if err != nil {
 		panic(err)
 	}
-	if _, err := Embed(folder, number); err != nil {
+	if _, err := run(options); err != nil {
 		panic(err)
 	}
 	child.UntilOrphaned()
@@ -43,9 +41,12 @@ func serve(folder, port string) {
 
 // Embed runs a server inside this process, on a loopback port, and returns once it is ready. The caller must shut it down.
 func Embed(folder string, port int) (*server.Server, error) {
-	s, err := server.NewServer(&server.Options{
-		Host: "127.0.0.1", Port: port, JetStream: true, StoreDir: folder, NoLog: true, NoSigs: true,
-	})
+	return run(&server.Options{Host: "127.0.0.1", Port: port, JetStream: true, StoreDir: folder})
+}
+
+func run(options *server.Options) (*server.Server, error) {
+	options.NoLog, options.NoSigs = true, true
+	s, err := server.NewServer(options)
 	if err != nil {
 		return nil, err
 	}
@@ -60,15 +61,19 @@ func Embed(folder string, port int) (*server.Server, error) {
 // Server is a server on a port and a folder of its own.
 type Server struct {
 	tb     testing.TB
-	folder string
+	config string
 	port   int
 	now    *child.Process
 }
 
-// Start starts a server. It is killed when the test ends.
-func Start(tb testing.TB) *Server {
+// Start starts a server. It is killed when the test ends. Clients without credentials have every permission.
+func Start(tb testing.TB, users ...User) *Server {
 	tb.Helper()
-	s := &Server{tb: tb, folder: tb.TempDir(), port: child.FreePort()}
+	folder := tb.TempDir()
+	s := &Server{tb: tb, config: filepath.Join(folder, "nats.conf"), port: child.FreePort()}
+	if err := os.WriteFile(s.config, []byte(config(folder, s.port, users)), 0o600); err != nil {
+		tb.Fatal(err)
+	}
 	s.Restart()
 	return s
 }
@@ -79,7 +84,11 @@ func (s *Server) Kill() { s.now.Kill() }
 // Restart starts the server again, with what it has stored, and returns when it answers.
 func (s *Server) Restart() {
 	s.tb.Helper()
-	s.now = child.Start(s.tb, child.Again(envFolder+"="+s.folder, envPort+"="+strconv.Itoa(s.port)))
+	cmd := child.Again(envConfig + "=" + s.config)
+	if program := os.Getenv(envProgram); program != "" {
+		cmd = exec.Command(program, "--config", s.config, "--log", s.config+".log")
+	}
+	s.now = child.Start(s.tb, cmd)
 	await.Until(s.tb, "natsserver: an answer", s.answers)
 }
 
