@@ -4,81 +4,98 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"time"
 
 	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/txidem/txidem-go/internal/consume"
 )
 
 const (
-	// beats is how often in an AckWait the broker is told that a message is at work: some of it may be late.
-	beats = 4
-
-	// minAckWait is the shortest AckWait in which that is to be expected of a busy machine.
+	// minAckWait leaves a busy machine enough time to extend a message.
 	minAckWait = 500 * time.Millisecond
+
+	// minLetterAge is the shortest retention in which an operator can be expected to see a dead letter.
+	minLetterAge = time.Hour
 )
 
-// prepare checks all that can be checked before the first message. It asks for a consumer of its own, with the settings that
-// are in force: one must not be asked for its Info by two goroutines.
-func prepare(
-	ctx context.Context, js jetstream.JetStream, consumer jetstream.Consumer, cfg *Config,
-) (*consumption, error) {
-	if cfg == nil {
-		cfg = &Config{}
-	}
-	if err := cfg.validate(); err != nil {
-		return nil, err
-	}
-	known := consumer.CachedInfo()
-	own, err := js.Consumer(ctx, known.Stream, known.Name)
-	if err != nil {
-		return nil, fmt.Errorf("natstx: ask for the settings of consumer %s of stream %s: %w", known.Name, known.Stream, err)
-	}
-	info := own.CachedInfo()
-	c := &consumption{
-		js: js, consumer: own, cfg: cfg.resolve(info.Config.MaxDeliver),
-		origin: info.Stream + " " + info.Name, beat: info.Config.AckWait / beats,
-	}
-	if problem := c.problem(info.Config); problem != "" {
-		return nil, fmt.Errorf("natstx: consumer %s of stream %s has %s", info.Name, info.Stream, problem)
-	}
-	return c, c.checkDeadLetter(ctx, info.Stream)
-}
-
-// problem says which setting would lose messages or hold them up, and what to do about it.
-func (c *consumption) problem(s jetstream.ConsumerConfig) string {
+// checkConsumer rejects settings that lose messages or prevent their delivery.
+func checkConsumer(s jetstream.ConsumerConfig, giveUpAfter int) error {
 	switch {
 	case s.AckPolicy != jetstream.AckExplicitPolicy:
-		return fmt.Sprintf("AckPolicy %s, which loses messages whose worker ends: set AckExplicitPolicy", s.AckPolicy)
+		return fmt.Errorf("AckPolicy %s loses the messages of a worker that crashes: set AckExplicitPolicy", s.AckPolicy)
+	case s.HeadersOnly:
+		return errors.New("HeadersOnly would store dead letters without their body: turn it off")
 	case s.AckWait < minAckWait:
-		return fmt.Sprintf("AckWait %s, in which a live worker cannot be told from a dead one: set %s or more, 30s is usual",
-			s.AckWait, minAckWait)
+		return fmt.Errorf("AckWait %s is too short to keep a message alive: set at least %s; 30s is usual", s.AckWait, minAckWait)
 	case len(s.BackOff) > 0:
-		return "a BackOff, which makes the delays of redeliveries longer than asked for: remove it, they grow by themselves"
-	case s.MaxDeliver > 0 && s.MaxDeliver <= max(c.cfg.GiveUpAfter, 1):
-		return fmt.Sprintf("MaxDeliver %d, after which the server gives a message up in silence: set -1, or more than "+
-			"GiveUpAfter (%d)", s.MaxDeliver, c.cfg.GiveUpAfter)
-	case s.MaxAckPending > 0 && s.MaxAckPending < c.cfg.Concurrency:
-		return fmt.Sprintf("MaxAckPending %d, which keeps some of the %d handlers (Concurrency) idle: set more, 1000 is usual",
-			s.MaxAckPending, c.cfg.Concurrency)
-	case s.MaxRequestExpires > 0 && s.MaxRequestExpires < patience:
-		return fmt.Sprintf("MaxRequestExpires %s, with which the server refuses requests for messages, that wait for %s: set as "+
-			"much or more", s.MaxRequestExpires, patience)
+		return errors.New("BackOff distorts the retry delays: remove it and set Config.Backoff")
+	case s.MaxDeliver > 0 && s.MaxDeliver <= max(giveUpAfter, 1):
+		return fmt.Errorf("MaxDeliver %d drops a message before it is dead-lettered: set -1, or at least 2 and more than "+
+			"GiveUpAfter", s.MaxDeliver)
+	case s.MaxRequestExpires > 0 && s.MaxRequestExpires < pullWait:
+		return fmt.Errorf("MaxRequestExpires %s rejects every pull request: set at least %s", s.MaxRequestExpires, pullWait)
+	case s.PriorityPolicy != jetstream.PriorityPolicyNone:
+		return errors.New("PriorityGroups are not supported: use a consumer without a PriorityPolicy")
 	default:
-		return ""
+		return nil
 	}
 }
 
-// checkDeadLetter looks for the stream that keeps dead letters. In the one that is consumed they could be delivered again.
-func (c *consumption) checkDeadLetter(ctx context.Context, consumed string) error {
-	stream, err := c.js.StreamNameBySubject(ctx, c.cfg.DeadLetter)
+// checkCapacity runs only at start, so that an operator can throttle a running consumer.
+func checkCapacity(ctx context.Context, s jetstream.ConsumerConfig, policy *consume.Consumer) error {
+	if s.MaxAckPending > 0 && s.MaxAckPending < policy.Concurrency {
+		return fmt.Errorf("MaxAckPending %d is less than Concurrency (%d): raise it; 1000 is usual", s.MaxAckPending, policy.Concurrency)
+	}
+	if s.MaxAckPending > 0 && s.MaxAckPending < consume.MaxSuspects {
+		policy.Log(ctx, slog.LevelWarn, "MaxAckPending is low; a short run of misuse or schema errors can pause the consumer",
+			slog.Int("max_ack_pending", s.MaxAckPending), slog.Int("recommended", consume.MaxSuspects))
+	}
+	return nil
+}
+
+// checkKeeps rejects a dead-letter stream that refuses or deletes letters.
+func checkKeeps(s *jetstream.StreamConfig) error {
 	switch {
-	case errors.Is(err, jetstream.ErrStreamNotFound):
-		return fmt.Errorf("natstx: no stream has the DeadLetter subject %q: create one", c.cfg.DeadLetter)
-	case err != nil:
-		return fmt.Errorf("natstx: look for the stream of the DeadLetter subject %q: %w", c.cfg.DeadLetter, err)
-	case stream == consumed:
-		return fmt.Errorf("natstx: the DeadLetter subject %q is in the stream that is consumed, %s: give it another one",
-			c.cfg.DeadLetter, stream)
+	case s.Sealed:
+		return errors.New("it is Sealed and accepts no messages: use another stream")
+	case s.AllowMsgCounter:
+		return errors.New("AllowMsgCounter accepts only counters: use another stream")
+	case s.NoAck:
+		return errors.New("NoAck never confirms a dead letter: turn it off")
+	case s.MaxMsgsPerSubject > 0 && !s.DiscardNewPerSubject:
+		return fmt.Errorf("MaxMsgsPerSubject %d deletes older dead letters: remove it, or set DiscardNew and DiscardNewPerSubject",
+			s.MaxMsgsPerSubject)
+	case evicts(s):
+		return errors.New("DiscardOld deletes dead letters at MaxMsgs or MaxBytes: set DiscardNew")
+	case s.MaxAge > 0 && s.MaxAge < minLetterAge:
+		return fmt.Errorf("MaxAge %s deletes dead letters before anyone sees them: remove it, or set at least %s", s.MaxAge, minLetterAge)
+	default:
+		return nil
+	}
+}
+
+// evicts reports whether a stream deletes messages to make room for new ones.
+func evicts(s *jetstream.StreamConfig) bool {
+	return s.Discard == jetstream.DiscardOld && (s.MaxMsgs > 0 || s.MaxBytes > 0) || s.MaxMsgsPerSubject > 0 && !s.DiscardNewPerSubject
+}
+
+// checkAgainstSource rejects a dead-letter stream that is less durable than the source, or accepts only smaller messages.
+func checkAgainstSource(dead, source *jetstream.StreamConfig, maxPayload int64) error {
+	largest := maxPayload
+	if source.MaxMsgSize > 0 {
+		largest = min(largest, int64(source.MaxMsgSize))
+	}
+	switch {
+	case dead.MaxMsgSize > 0 && int64(dead.MaxMsgSize) < largest:
+		return fmt.Errorf("MaxMsgSize %d is less than the %d bytes that the source accepts: remove or raise it", dead.MaxMsgSize, largest)
+	case source.Storage == jetstream.MemoryStorage:
+		return nil
+	case dead.Storage == jetstream.MemoryStorage:
+		return errors.New("MemoryStorage loses dead letters in a restart: use FileStorage")
+	case dead.PersistMode == jetstream.AsyncPersistMode && source.PersistMode != jetstream.AsyncPersistMode:
+		return errors.New("AsyncPersistMode loses confirmed dead letters in a crash: use the default PersistMode")
 	default:
 		return nil
 	}

@@ -1,144 +1,106 @@
 package natstx
 
 import (
+	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
-	"fmt"
+	"log/slog"
+	"maps"
 	"sync"
+	"sync/atomic"
 	"time"
 
-	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/txidem/txidem-go/internal/consume"
 	"github.com/txidem/txidem-go/txidem"
 )
 
-// Handler processes a message. txidem.Wrap, WrapPipeline, WrapLease and the others return one for messages of type
-// jetstream.Msg, and [JSON] makes one for a type of yours. It leaves the ack to [Consume], and that of the message that it
-// gets is an error. nil means that the message is done with.
+// Handler processes a message, and returns nil to have it acked. txidem.Wrap, WrapPipeline and WrapLease return one for
+// jetstream.Msg, and [JSON] adapts one for your own type. The message's Ack, Nak and Term methods return an error, because
+// [Consume] settles it.
 type Handler func(context.Context, jetstream.Msg) error
 
-// JSON makes a Handler from one for messages of a type of yours, whose bodies are JSON. A body that is not is parked. It
-// panics when handle is nil.
+// JSON returns a Handler that decodes each body into an M. A body that cannot be decoded is dead-lettered. The headers are
+// available through txidem.HeadersFrom and txidem.HeaderReader. JSON panics if handle is nil.
 func JSON[M any](handle func(context.Context, M) error) Handler {
-	if handle == nil {
-		panic("natstx: JSON needs a handler")
-	}
-	return func(ctx context.Context, msg jetstream.Msg) error {
-		var m M
-		if err := json.Unmarshal(msg.Data(), &m); err != nil {
-			return txidem.Permanent(fmt.Errorf("natstx: read the body as JSON: %w", err))
-		}
-		return handle(ctx, m)
-	}
+	return consume.JSON("natstx", func(msg jetstream.Msg) ([]byte, txidem.Headers, error) {
+		return msg.Data(), txidem.Headers(maps.Clone(msg.Headers())), nil
+	}, handle)
 }
 
-// Consume has the consumer's messages processed until ctx ends, and tells the broker what became of each; the package's
-// documentation has the table. It first checks cfg, the settings of the consumer, and that there is a stream for dead
-// letters, and returns an error that says what to change.
+// Consume processes the consumer's messages until ctx ends. It first checks cfg, the consumer and the dead-letter stream, and
+// returns an error that says what to change.
 //
-// When ctx ends it asks for no more messages, lets the handlers that are at work finish, gives back what else it holds, and
-// returns nil. Kill the process if that takes too long: nothing is lost by it. It returns an error when the consumer was
-// deleted or the connection closed for good. It may be called several times for one consumer, in one process or in many. It
-// panics when handle is nil.
+// When ctx ends it stops fetching, waits for running handlers, gives back the other messages and returns nil. Killing the
+// process instead is safe. It returns an error if the consumer is deleted or changed to unsafe settings, if the server denies
+// fetching or acking, or if the connection is closed.
+//
+// It may be called concurrently for one consumer, in any number of processes. It panics if handle is nil.
 func Consume(
 	ctx context.Context, js jetstream.JetStream, consumer jetstream.Consumer, handle Handler, cfg *Config,
 ) error {
 	if handle == nil {
 		panic("natstx: Consume needs a handler")
 	}
-	c, err := prepare(ctx, js, consumer, cfg)
+	info := consumer.CachedInfo()
+	if info == nil {
+		return errors.New("natstx: an ordered consumer does not ack: use a pull consumer with AckExplicitPolicy")
+	}
+	cfg = cmp.Or(cfg, &Config{})
+	policy, err := cfg.policy(info.Stream + " " + info.Name)
 	if err != nil {
 		return err
 	}
-	c.handle = handle
-	return c.work(ctx)
+	api := newClient(js)
+	c := &consumption{
+		api: api, policy: policy, handle: handle,
+		source:     newSource(api, policy, info.Stream, info.Name),
+		dead:       &destination{api: api, policy: policy, subject: cfg.DeadLetter, sourceName: info.Stream},
+		pullsEnded: make(chan struct{}),
+	}
+	return policy.Run(ctx, c.check, c.run)
 }
 
 // consumption is one call of Consume.
 type consumption struct {
-	js       jetstream.JetStream
-	consumer jetstream.Consumer
-	handle   Handler
-	cfg      Config        // with its defaults
-	origin   string        // the names of stream and consumer
-	beat     time.Duration // how often the broker is told that a message is at work
-	places   chan struct{} // one for each handler that may run now
-	kept     sync.WaitGroup
+	api    *client
+	policy *consume.Consumer
+	handle Handler
+	source *source
+	dead   *destination
+
+	lastDelivery atomic.Uint64 // the consumer sequence of a recent message
+	pulling      sync.RWMutex  // read-locked during each pull request
+	pullsEnded   chan struct{} // closed at shutdown, once no pull request is open
+	stoppedAt    time.Time     // the start of the shutdown; set before pullsEnded is closed
 }
 
-// work has as many goroutines fetch messages as handlers may run. The first that cannot go on ends the others.
-func (c *consumption) work(ctx context.Context) error {
+func (c *consumption) check(ctx context.Context) error {
+	if err := c.source.open(ctx); err != nil {
+		return err
+	}
+	return c.dead.open(ctx)
+}
+
+// run fetches until ctx ends or the source fails.
+func (c *consumption) run(ctx context.Context) error {
 	ctx, stop := context.WithCancel(ctx)
-	defer stop()
-	var fetching sync.WaitGroup
-	failed := make(chan error, c.cfg.Concurrency)
-	c.places = make(chan struct{}, c.cfg.Concurrency)
-	for range c.cfg.Concurrency {
-		c.places <- struct{}{}
-		fetching.Go(func() {
-			if err := c.fetch(ctx); err != nil {
-				failed <- err
-				stop()
-			}
-		})
+	var fetchers sync.WaitGroup
+	for range c.policy.Concurrency {
+		fetchers.Go(func() { c.fetch(ctx) })
 	}
-	fetching.Wait()
-	c.kept.Wait()
-	close(failed)
-	return <-failed
+	err := c.source.watch(ctx)
+	stop()
+	c.endPulls()
+	fetchers.Wait()
+	c.policy.Wait()
+	if err := c.api.flush(); err != nil {
+		warn(ctx, c.policy, "last acks not confirmed; their messages may be redelivered", err)
+	}
+	return err
 }
 
-// patience is how long a request for a message waits at the server, and so the time that an idle consumer takes to end, and
-// to notice that a request was lost with its server.
-const patience = 2 * time.Second
-
-// fetch takes messages one by one, with a request for each. With jetstream's own Consume and Messages others lie in the
-// client meanwhile, where nobody tells the broker that they are at work: 500 by default, and some after a reconnect in any
-// case.
-func (c *consumption) fetch(ctx context.Context) error {
-	for ctx.Err() == nil {
-		msg, err := c.consumer.Next(jetstream.FetchMaxWait(patience))
-		switch {
-		case err == nil:
-			c.process(ctx, msg)
-		case errors.Is(err, nats.ErrTimeout), ctx.Err() != nil: // there was none
-		case c.over(ctx):
-			return fmt.Errorf("natstx: take the next message of %s: %w", c.origin, err)
-		default:
-			c.cfg.Logger.WarnContext(ctx, "natstx: no message to be had, trying again", "consumer", c.origin, "error", err)
-			pause(ctx, time.Second)
-		}
-	}
-	return nil
-}
-
-// over reports whether no message can come any more.
-func (c *consumption) over(ctx context.Context) bool {
-	info := c.consumer.CachedInfo()
-	_, err := c.js.Consumer(ctx, info.Stream, info.Name)
-	return errors.Is(err, jetstream.ErrConsumerNotFound) || errors.Is(err, jetstream.ErrStreamNotFound) ||
-		c.js.Conn().IsClosed()
-}
-
-func pause(ctx context.Context, d time.Duration) {
-	select {
-	case <-ctx.Done():
-	case <-time.After(d):
-	}
-}
-
-// process has one message handled. Where it has to be tried again in this very delivery, that happens beside the next ones.
-func (c *consumption) process(ctx context.Context, msg jetstream.Msg) {
-	d := newDelivery(c, msg)
-	again := d.try(ctx)
-	if again == 0 {
-		return
-	}
-	c.kept.Go(func() {
-		for again > 0 {
-			again = d.tryAfter(ctx, again)
-		}
-	})
+func warn(ctx context.Context, policy *consume.Consumer, text string, err error) {
+	policy.Log(ctx, slog.LevelWarn, text, slog.Any("error", err))
 }

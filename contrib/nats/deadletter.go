@@ -1,85 +1,163 @@
 package natstx
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"log/slog"
-	"strconv"
-	"strings"
-	"time"
+	"sync/atomic"
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
-	"github.com/txidem/txidem-go/txidem"
+	"github.com/txidem/txidem-go/internal/consume"
 )
 
-// The headers of a dead letter, beside those that the message had.
+// Server error codes that nats.go does not name.
 const (
-	HeaderError    = "Txidem-Error"    // why it was parked
-	HeaderSubject  = "Txidem-Subject"  // on which it was published
-	HeaderStream   = "Txidem-Stream"   // from which it was delivered
-	HeaderSequence = "Txidem-Sequence" // its number in that stream
-	HeaderConsumer = "Txidem-Consumer" // which gave it up
-	HeaderMsgID    = "Txidem-Msg-Id"   // its own Nats-Msg-Id, if it had one
+	codeMessageTooLarge jetstream.ErrorCode = 10054
+	codeHeadersTooLarge jetstream.ErrorCode = 10097
 )
 
-// publishLimit bounds the wait for the confirmation of a dead letter.
-const publishLimit = 5 * time.Second
+// destination is the dead-letter subject and its stream.
+type destination struct {
+	api        *client
+	policy     *consume.Consumer
+	subject    string
+	sourceName string
+	opened     bool
 
-// maxReason is as much of a reason as is stored: the server counts it to the size of the message.
-const maxReason = 1000
-
-// park stores the message under the dead letter subject, and only then has the broker forget it. A worker that ends between
-// the two has it redelivered and parked again; the stream drops the second letter by its Nats-Msg-Id, if it comes within its
-// Duplicates window. When it cannot be stored the message is kept: after its last delivery a nak would lose it.
-func (d *delivery) park(ctx context.Context, cause error) time.Duration {
-	err := d.alive(ctx, publishLimit, func(ctx context.Context) error { return d.store(ctx, cause) })
-	if err != nil {
-		d.unstored++
-		after := txidem.Settle(err, d.unstored).After
-		d.log(ctx, slog.LevelError, "dead letter not stored, and the message kept", err, slog.Duration("after", after))
-		return after
-	}
-	d.log(ctx, slog.LevelError, "message parked", cause, slog.String("subject", d.cfg.DeadLetter))
-	_ = d.msg.Term() // TermWithReason is passed over by servers before 2.10.4
-	return 0
+	skipSettings, skipConsumers atomic.Bool // the user may not read them
 }
 
-// store does without the headers of a dead letter where the server finds the message too long with them.
-func (d *delivery) store(ctx context.Context, cause error) error {
-	letter := d.letter()
-	d.explain(letter.Header, cause)
-	_, err := d.js.PublishMsg(ctx, letter)
-	if errors.Is(err, nats.ErrMaxPayload) {
-		_, err = d.js.PublishMsg(ctx, d.letter())
+// open checks both streams at start.
+func (d *destination) open(ctx context.Context) error {
+	dead, err := d.check(ctx)
+	if err != nil {
+		return err
+	}
+	d.opened = true
+	if dead != nil && dead.MaxAge > 0 {
+		d.policy.Log(ctx, slog.LevelWarn, fmt.Sprintf("stream %s deletes dead letters after MaxAge %s", dead.Name, dead.MaxAge))
+	}
+	source := d.readSource(ctx)
+	if dead == nil || source == nil {
+		return nil
+	}
+	return d.wrap(dead.Name, checkAgainstSource(dead, source, d.api.js.Conn().MaxPayload()))
+}
+
+// readSource returns the settings of the source stream, or nil if they cannot be read.
+func (d *destination) readSource(ctx context.Context) *jetstream.StreamConfig {
+	stream, err := d.api.stream(ctx, d.sourceName)
+	if err != nil {
+		warn(ctx, d.policy, "source stream not checked", err)
+		return nil
+	}
+	source := &stream.CachedInfo().Config
+	if source.MaxAge > 0 || evicts(source) {
+		d.policy.Log(ctx, slog.LevelWarn, "the source stream's limits also delete messages that are unread or waiting for a retry")
+	}
+	return source
+}
+
+// check verifies that a stream keeps dead letters. It returns the stream's settings, or nil if the user may not read them.
+func (d *destination) check(ctx context.Context) (*jetstream.StreamConfig, error) {
+	name, err := d.find(ctx)
+	if err != nil || d.skipSettings.Load() {
+		return nil, err
+	}
+	stream, err := d.api.stream(ctx, name)
+	if err != nil {
+		return nil, d.wrap(name, d.waive(ctx, &d.skipSettings, err))
+	}
+	settings := &stream.CachedInfo().Config
+	return settings, d.wrap(name, cmp.Or(checkKeeps(settings), d.checkInterest(ctx, stream)))
+}
+
+func (d *destination) find(ctx context.Context) (string, error) {
+	name, err := request(ctx, d.api, "STREAM.NAMES", func(ctx context.Context) (string, error) {
+		return d.api.js.StreamNameBySubject(ctx, d.subject)
+	})
+	switch {
+	case errors.Is(err, jetstream.ErrStreamNotFound):
+		return "", fmt.Errorf("natstx: no stream has the DeadLetter subject %q: create one", d.subject)
+	case err != nil:
+		return "", fmt.Errorf("natstx: find the stream of the DeadLetter subject %q: %w", d.subject, err)
+	case name == d.sourceName:
+		return "", d.wrap(name, errors.New("it is the consumed stream: use another one"))
+	default:
+		return name, nil
+	}
+}
+
+func (d *destination) checkInterest(ctx context.Context, stream jetstream.Stream) error {
+	info := stream.CachedInfo()
+	switch {
+	case info.Config.Retention != jetstream.InterestPolicy:
+		return nil
+	case info.State.Consumers == 0:
+		return errNoInterest
+	case d.skipConsumers.Load():
+		return nil
+	}
+	found, err := request(ctx, d.api, "CONSUMER.LIST."+info.Config.Name, func(ctx context.Context) (bool, error) {
+		return hasInterest(ctx, stream, d.subject)
+	})
+	if err == nil && !found {
+		return errNoInterest
+	}
+	return d.waive(ctx, &d.skipConsumers, err)
+}
+
+// waive turns off a check that the user lacks the permission for, and returns any other error. A leaf node or an account
+// boundary can drop a request silently, so at start a timeout counts as a denial.
+func (d *destination) waive(ctx context.Context, skip *atomic.Bool, err error) error {
+	dropped := !d.opened && errors.Is(err, context.DeadlineExceeded)
+	if !forbidden(err) && !dropped {
+		return err
+	}
+	skip.Store(true)
+	warn(ctx, d.policy, "cannot verify that the dead-letter stream keeps messages", err)
+	return nil
+}
+
+func (d *destination) wrap(stream string, err error) error {
+	if err == nil {
+		return nil
+	}
+	return fmt.Errorf("natstx: stream %s of the DeadLetter subject %q: %w", stream, d.subject, err)
+}
+
+// store publishes the body with the first set of headers that fits, and returns its index. It checks the stream every time,
+// because the server also confirms a message that it drops.
+func (d *destination) store(ctx context.Context, body []byte, choices []nats.Header) (chosen int, err error) {
+	if _, err := d.check(ctx); err != nil {
+		return 0, err
+	}
+	for i, header := range choices {
+		if err = d.publish(ctx, body, header); !tooLarge(err) {
+			return i, err
+		}
+	}
+	return 0, fmt.Errorf("%w: raise the dead-letter stream's MaxMsgSize or the server's max_payload", err)
+}
+
+func (d *destination) publish(ctx context.Context, body []byte, header nats.Header) error {
+	ack, err := request(ctx, d.api, `"`+d.subject, func(ctx context.Context) (*jetstream.PubAck, error) {
+		return d.api.js.PublishMsg(ctx, &nats.Msg{Subject: d.subject, Header: header, Data: body})
+	})
+	if err == nil && ack.Sequence == 0 {
+		return errors.New("the server reported a duplicate of a dead letter that it has not stored")
 	}
 	return err
 }
 
-// letter is the message as it was. Headers that speak to the server are left out: they were for another stream.
-func (d *delivery) letter() *nats.Msg {
-	letter := nats.NewMsg(d.cfg.DeadLetter)
-	letter.Data = d.msg.Data()
-	for name, values := range d.msg.Headers() {
-		if !strings.HasPrefix(strings.ToLower(name), "nats-") {
-			letter.Header[name] = values
-		}
+func tooLarge(err error) bool {
+	var refusal *jetstream.APIError
+	if errors.As(err, &refusal) {
+		return refusal.ErrorCode == codeMessageTooLarge || refusal.ErrorCode == codeHeadersTooLarge
 	}
-	return letter
-}
-
-func (d *delivery) explain(letter nats.Header, cause error) {
-	sequence := strconv.FormatUint(d.meta.Sequence.Stream, 10)
-	reason, _, _ := strings.Cut(cause.Error(), "\n")
-	letter.Set(HeaderError, reason[:min(len(reason), maxReason)])
-	letter.Set(HeaderSubject, d.msg.Subject())
-	letter.Set(HeaderStream, d.meta.Stream)
-	letter.Set(HeaderSequence, sequence)
-	letter.Set(HeaderConsumer, d.meta.Consumer)
-	if id := d.msg.Headers().Get(jetstream.MsgIDHeader); id != "" {
-		letter.Set(HeaderMsgID, id)
-	}
-	letter.Set(jetstream.MsgIDHeader, fmt.Sprintf("txidem %s %s %d", d.origin, sequence, d.meta.Timestamp.UnixNano()))
+	return errors.Is(err, nats.ErrMaxPayload)
 }

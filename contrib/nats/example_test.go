@@ -61,3 +61,31 @@ func Example() {
 		log.Fatal(err)
 	}
 }
+
+func Example_sendBack() {
+	ctx := context.Background()
+	conn, err := nats.Connect("localhost")
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer conn.Close()
+	js, err := jetstream.New(conn)
+	if err != nil {
+		log.Fatal(err)
+	}
+	dead, err := js.Stream(ctx, "DEAD")
+	if err != nil {
+		log.Fatal(err)
+	}
+	letter, err := dead.GetLastMsgForSubject(ctx, "dead.charges")
+	if err != nil {
+		log.Fatal(err)
+	}
+	subject := letter.Header.Get(natstx.HeaderSubject)
+	if _, err := js.PublishMsg(ctx, &nats.Msg{Subject: subject, Header: letter.Header, Data: letter.Data}); err != nil {
+		log.Fatal(err)
+	}
+	if err := dead.DeleteMsg(ctx, letter.Sequence); err != nil {
+		log.Fatal(err)
+	}
+}

@@ -5,12 +5,20 @@ import (
 	"errors"
 	"time"
 
+	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 )
 
-// unanswered is a message as the handler gets it, whose transaction is not committed yet: an answer of its own would have
-// the server forget a message that has had no effect.
-type unanswered struct{ jetstream.Msg }
+// unanswered is the message that a handler receives. It has its own copy of the body and headers, and cannot be settled: an
+// ack from the handler would precede the commit.
+type unanswered struct {
+	jetstream.Msg
+	data   []byte
+	header nats.Header
+}
+
+func (u unanswered) Data() []byte         { return u.data }
+func (u unanswered) Headers() nats.Header { return u.header }
 
 var errAnswered = errors.New("natstx: not the handler's to answer: Consume does it when the handler has returned")
 

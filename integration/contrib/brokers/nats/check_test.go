@@ -47,3 +47,17 @@ func TestSettingsAreChecked(t *testing.T) {
 		require.NotContains(t, err.Error(), "\n")
 	}
 }
+
+func TestHeadersOnly(t *testing.T) {
+	t.Parallel()
+	_, err := newQueue(t, jetstream.ConsumerConfig{HeadersOnly: true}).startUp()
+	require.ErrorContains(t, err, "HeadersOnly")
+}
+
+func TestPriorityGroups(t *testing.T) {
+	t.Parallel()
+	q := newQueue(t, jetstream.ConsumerConfig{PriorityPolicy: jetstream.PriorityPolicyOverflow, PriorityGroups: []string{"eu"}})
+	q.needVersion(11)
+	_, err := q.startUp()
+	require.ErrorContains(t, err, "PriorityGroups")
+}

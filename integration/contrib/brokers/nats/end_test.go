@@ -34,8 +34,6 @@ func TestDrain(t *testing.T) {
 	q.publish("copy")
 	<-atWork
 	<-waiting
-	// A pull request that reached the server after the copy was returned could receive it again.
-	await.Until(t, "the idle handler's pull request", func() bool { return q.info().NumWaiting > 0 })
 
 	ended := make(chan error)
 	go func() { ended <- stop() }()
@@ -159,4 +157,30 @@ func TestConsumerIsGone(t *testing.T) {
 			require.False(t, errors.Is(err, context.Canceled))
 		})
 	}
+}
+
+// slowPulls keeps pull requests open for longer than the adapter asks, like requests that reach the server late.
+type slowPulls struct{ jetstream.JetStream }
+
+func (s slowPulls) Consumer(ctx context.Context, stream, name string) (jetstream.Consumer, error) {
+	consumer, err := s.JetStream.Consumer(ctx, stream, name)
+	return slowConsumer{consumer}, err
+}
+
+type slowConsumer struct{ jetstream.Consumer }
+
+func (s slowConsumer) Next(...jetstream.FetchOpt) (jetstream.Msg, error) {
+	return s.Consumer.Next(jetstream.FetchMaxWait(2500 * time.Millisecond))
+}
+
+func TestStoppingConsumerDoesNotReceiveItsOwnMessage(t *testing.T) {
+	t.Parallel()
+	q := newQueue(t, jetstream.ConsumerConfig{AckWait: ackWait})
+	q.publish("{}")
+	handle, seen := recording(func(context.Context, jetstream.Msg) error { return &txidem.InFlightError{Wait: time.Hour} })
+	w := q.work(slowPulls{q.js}, handle)
+	await.Receive(t, "a delivery", seen)
+	q.awaitPull()
+	require.NoError(t, w.stop())
+	require.Equal(t, 1, q.deliveries())
 }

@@ -78,7 +78,7 @@ func TestGiveUp(t *testing.T) {
 			t.Parallel()
 			q := newQueue(t, jetstream.ConsumerConfig{MaxDeliver: 3})
 			q.publish("{}")
-			q.consume(fail, natstx.Config{})
+			q.work(q.js, fail)
 			q.settled()
 			letters := q.letters()
 			require.Len(t, letters, 1)
@@ -143,15 +143,12 @@ func TestDeadLetterTwice(t *testing.T) {
 func TestDeadLetterStreamIsAway(t *testing.T) {
 	t.Parallel()
 	q := newQueue(t, jetstream.ConsumerConfig{AckWait: ackWait, MaxDeliver: 2})
-	var calls atomic.Int32
-	q.consume(func(ctx context.Context, msg jetstream.Msg) error {
-		calls.Add(1)
-		return refuse(ctx, msg)
-	}, natstx.Config{})
-	await.Until(t, "a request for messages", func() bool { return q.info().NumWaiting > 0 })
+	w := q.work(q.js, refuse)
+	q.awaitPull()
 	require.NoError(t, q.js.DeleteStream(t.Context(), "DEAD"))
 	q.publish("{}")
-	await.Until(t, "two attempts", func() bool { return calls.Load() >= 2 })
+	await.Until(t, "two attempts", func() bool { return strings.Count(w.logged(), "dead letter not stored") >= 2 })
+	q.outlastAckWait()
 	q.createStream("DEAD", "dead.>")
 	q.settled()
 	require.Len(t, q.letters(), 1)

@@ -1,8 +1,7 @@
 package test
 
 import (
-	"context"
-	"log/slog"
+	"fmt"
 	"testing"
 	"time"
 
@@ -11,7 +10,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	natstx "github.com/txidem/txidem-go/contrib/nats"
-	"github.com/txidem/txidem-go/integration/contrib/brokers/internal/background"
 	"github.com/txidem/txidem-go/integration/harness/await"
 	"github.com/txidem/txidem-go/integration/harness/natsserver"
 )
@@ -22,27 +20,62 @@ const ackWait = time.Second
 // queue is a stream with a consumer, and another stream for dead letters, on a server of this test's own.
 type queue struct {
 	t         *testing.T
+	server    *natsserver.Server
 	js        jetstream.JetStream
 	consumer  jetstream.Consumer
 	published uint64
 }
 
-// newQueue makes a queue whose consumer has these settings. AckPolicy is explicit in any case.
-func newQueue(t *testing.T, settings jetstream.ConsumerConfig) *queue {
+// newQueue makes a queue whose consumer has these settings.
+func newQueue(t *testing.T, settings jetstream.ConsumerConfig, users ...natsserver.User) *queue {
 	t.Helper()
-	conn, err := nats.Connect(natsserver.Start(t).URL())
-	require.NoError(t, err)
-	t.Cleanup(conn.Close)
-	js, err := jetstream.New(conn)
-	require.NoError(t, err)
-	q := &queue{t: t, js: js}
+	q := &queue{t: t, server: natsserver.Start(t, users...)}
+	q.js = q.connect()
 	q.createStream("CHARGES", "charges")
 	q.createStream("DEAD", "dead.>")
-	settings.Durable = "ledger"
-	settings.AckPolicy = jetstream.AckExplicitPolicy
-	q.consumer, err = js.CreateConsumer(t.Context(), "CHARGES", settings)
-	require.NoError(t, err)
+	q.consumer = q.setConsumer(settings)
 	return q
+}
+
+func (q *queue) connect(options ...nats.Option) jetstream.JetStream {
+	q.t.Helper()
+	quiet := nats.ErrorHandler(func(*nats.Conn, *nats.Subscription, error) {})
+	conn, err := nats.Connect(q.server.URL(), append(options, quiet)...)
+	require.NoError(q.t, err)
+	q.t.Cleanup(conn.Close)
+	js, err := jetstream.New(conn)
+	require.NoError(q.t, err)
+	return js
+}
+
+// setConsumer creates or updates the queue's consumer.
+func (q *queue) setConsumer(settings jetstream.ConsumerConfig) jetstream.Consumer {
+	q.t.Helper()
+	settings.Durable = "ledger"
+	consumer, err := q.js.CreateOrUpdateConsumer(q.t.Context(), "CHARGES", settings)
+	require.NoError(q.t, err)
+	return consumer
+}
+
+// replaceSource deletes the source stream and creates it again, with a default consumer.
+func (q *queue) replaceSource(settings jetstream.StreamConfig) {
+	q.t.Helper()
+	q.replaceStream("CHARGES", "charges", settings)
+	q.setConsumer(jetstream.ConsumerConfig{})
+	q.published = 0
+}
+
+func (q *queue) replaceDead(settings jetstream.StreamConfig) {
+	q.t.Helper()
+	q.replaceStream("DEAD", "dead.>", settings)
+}
+
+func (q *queue) replaceStream(name, subject string, settings jetstream.StreamConfig) {
+	q.t.Helper()
+	require.NoError(q.t, q.js.DeleteStream(q.t.Context(), name))
+	settings.Name, settings.Subjects = name, []string{subject}
+	_, err := q.js.CreateStream(q.t.Context(), settings)
+	require.NoError(q.t, err)
 }
 
 func (q *queue) createStream(name, subject string) {
@@ -53,28 +86,32 @@ func (q *queue) createStream(name, subject string) {
 
 func (q *queue) publish(body string) {
 	q.t.Helper()
-	msg := nats.NewMsg("charges")
-	msg.Data = []byte(body)
-	q.publishMsg(msg)
+	q.publishWith(body, nil)
+}
+
+func (q *queue) publishWith(body string, header nats.Header) {
+	q.t.Helper()
+	q.publishMsg(&nats.Msg{Subject: "charges", Data: []byte(body), Header: header})
 }
 
 func (q *queue) publishMsg(msg *nats.Msg) {
 	q.t.Helper()
-	_, err := q.js.PublishMsg(q.t.Context(), msg)
+	ack, err := q.js.PublishMsg(q.t.Context(), msg)
 	require.NoError(q.t, err)
+	require.False(q.t, ack.Duplicate, "the source stream dropped the message")
 	q.published++
 }
 
 // consume runs the adapter until stop is called, which returns what Consume does. cfg may be empty.
 func (q *queue) consume(handle natstx.Handler, cfg natstx.Config) (stop func() error) {
 	q.t.Helper()
-	if cfg.DeadLetter == "" {
-		cfg.DeadLetter = "dead.charges"
-	}
-	cfg.Logger = slog.New(slog.DiscardHandler)
-	return background.Run(q.t, func(ctx context.Context) error {
-		return natstx.Consume(ctx, q.js, q.consumer, handle, &cfg)
-	})
+	return q.start(q.js, q.consumer, handle, cfg).stop
+}
+
+// awaitPull waits until the adapter has passed its checks and is idle.
+func (q *queue) awaitPull() {
+	q.t.Helper()
+	await.Until(q.t, "a pull request", func() bool { return q.info().NumWaiting > 0 })
 }
 
 func (q *queue) info() *jetstream.ConsumerInfo {
@@ -91,9 +128,15 @@ func (q *queue) deliveries() int { return int(q.info().Delivered.Consumer) }
 // after it was published.
 func (q *queue) settled() {
 	q.t.Helper()
-	await.Until(q.t, "a settled queue", func() bool {
+	q.awaitHeld(0)
+}
+
+// awaitHeld waits until all messages are delivered and n of them are unacknowledged.
+func (q *queue) awaitHeld(n int) {
+	q.t.Helper()
+	await.Until(q.t, fmt.Sprintf("a drained queue with %d unacknowledged messages", n), func() bool {
 		info := q.info()
-		return info.Delivered.Stream == q.published && info.NumPending == 0 && info.NumAckPending == 0
+		return info.Delivered.Stream == q.published && info.NumPending == 0 && info.NumAckPending == n
 	})
 }
 

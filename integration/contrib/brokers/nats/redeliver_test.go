@@ -121,3 +121,23 @@ func TestCopiesInFlightLeaveMaxDeliverAlone(t *testing.T) {
 		require.Empty(t, q.letters())
 	})
 }
+
+// A pause that outlasts AckWait and InactiveThreshold costs neither a delivery nor the consumer.
+func TestPauseKeepsTheDelivery(t *testing.T) {
+	t.Parallel()
+	q := newQueue(t, jetstream.ConsumerConfig{AckWait: ackWait, MaxDeliver: 2, InactiveThreshold: 3 * ackWait / 2})
+	q.publish("{}")
+	var recovered atomic.Bool
+	w := q.work(q.js, func(context.Context, jetstream.Msg) error {
+		if recovered.Load() {
+			return nil
+		}
+		return txidem.Unavailable(errors.New("down"))
+	})
+	w.awaitLog("consumer paused")
+	q.outlastAckWait()
+	recovered.Store(true)
+	q.settled()
+	require.Equal(t, 1, q.deliveries())
+	require.Empty(t, q.letters())
+}
