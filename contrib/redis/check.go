@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"strings"
 	"sync"
 
@@ -19,7 +20,8 @@ import (
 //
 // It returns every problem that it found, each an error of its own in one line, joined by [errors.Join]; or nil. In a
 // Cluster it looks at every master. Call it when the program starts. It only reads, by INFO and, where there is no
-// append-only file, CONFIG GET.
+// append-only file, CONFIG GET. A setting that the server hides, as managed services do, is not an error: Check logs a
+// warning to slog.Default().
 //
 // It accepts what loses little: snapshots alone, and an append-only file that is not flushed at every write. Nor does it see
 // whether there can be a failover.
@@ -49,28 +51,54 @@ func check(ctx context.Context, server redis.Cmdable, name string) (found []erro
 		found = append(found, fmt.Errorf("redisstore: check: %s%w", name, fmt.Errorf(format, args...)))
 	}
 	text, err := server.Info(ctx).Result()
-	if err != nil {
+	if err != nil && !hidden(err) {
 		add("read INFO: %w", err)
 		return found
 	}
 	info := fields(text)
-	if policy := info["maxmemory_policy"]; policy != "noeviction" {
+	if policy, shown := info["maxmemory_policy"]; !shown {
+		warnUnchecked(ctx, name+"maxmemory-policy is noeviction", err)
+	} else if policy != "noeviction" {
 		add("maxmemory-policy is %q: the server drops records when its memory is full, and their messages run again: set it to "+
 			"noeviction", policy)
 	}
-	if role := info["role"]; role != "master" {
+	if role, shown := info["role"]; shown && role != "master" {
 		add("the server is a replica, which takes no writes (role %q): connect to the master, by Sentinel for one", role)
 	}
-	if info["aof_enabled"] == "1" {
-		return found
-	}
-	switch save, err := server.ConfigGet(ctx, "save").Result(); {
-	case err != nil:
-		add("appendonly is off, and whether there are snapshots cannot be read: %w", err)
-	case save["save"] == "":
-		add("neither appendonly nor save is set: a restart of the server forgets every message: set appendonly to yes")
+	if err := checkPersistence(ctx, server, name, info["aof_enabled"]); err != nil {
+		add("%w", err)
 	}
 	return found
+}
+
+// checkPersistence takes INFO's aof_enabled, which is empty if it is hidden.
+func checkPersistence(ctx context.Context, server redis.Cmdable, name, appendOnly string) error {
+	if appendOnly == "1" {
+		return nil
+	}
+	config, err := server.ConfigGet(ctx, "save").Result()
+	switch save, shown := config["save"]; {
+	case err != nil && !hidden(err):
+		return fmt.Errorf("the setting for snapshots cannot be read: %w", err)
+	case save != "":
+	case !shown || appendOnly == "":
+		warnUnchecked(ctx, name+"appendonly or save is set", err)
+	default:
+		return errors.New("neither appendonly nor save is set: a restart of the server forgets every message: set appendonly to yes")
+	}
+	return nil
+}
+
+// hidden reports whether the server has denied or disabled a command.
+func hidden(err error) bool {
+	var reply redis.Error
+	return redis.IsPermissionError(err) ||
+		errors.As(err, &reply) && strings.HasPrefix(reply.Error(), "ERR ") && strings.Contains(strings.ToLower(reply.Error()), "command")
+}
+
+func warnUnchecked(ctx context.Context, requirement string, err error) {
+	slog.WarnContext(ctx, "redisstore: the server hides a setting: verify it yourself",
+		slog.String("requirement", requirement), slog.Any("error", err))
 }
 
 // fields are the lines of INFO.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/url"
+	"strings"
 	"sync"
 	"time"
 
@@ -17,6 +18,8 @@ import (
 // be told the method's script. It is safe for concurrent use.
 //
 // There is one key for each message. It says that the message was processed, or who has claimed it.
+//
+// When Redis is unreachable, read-only or full, or denies access, the error is marked with txidem.Unavailable.
 type Store struct {
 	client redis.UniversalClient
 	cfg    Config
@@ -107,14 +110,26 @@ func (s *Store) run(ctx context.Context, script *redis.Script, id string, args .
 	if id == "" {
 		return "", nil
 	}
-	found, err := script.Run(ctx, s.client, []string{s.key(id)}, args...).Text()
+	key := s.key(id)
+	found, err := script.Run(ctx, s.client, []string{key}, args...).Text()
 	if errors.Is(err, redis.Nil) {
 		return "", nil
 	}
 	if err != nil {
-		return "", fmt.Errorf("redisstore: consumer %q: %w", s.cfg.Consumer, err)
+		return "", fmt.Errorf("redisstore: consumer %q: %w", s.cfg.Consumer, markOutage(err, key))
 	}
 	return found, nil
+}
+
+// maxSafeKey is well below 1 MB, the lowest request limit that a server can have. Above its limit it closes the connection.
+const maxSafeKey = 512 << 10
+
+// markOutage marks err as txidem.Unavailable, unless the caller or this one key may have caused it.
+func markOutage(err error, key string) error {
+	if errors.Is(err, context.Canceled) || len(key) > maxSafeKey || strings.Contains(err.Error(), "WRONGTYPE") {
+		return err
+	}
+	return txidem.Unavailable(err)
 }
 
 func (s *Store) inFlight(id string) error {

@@ -1,6 +1,8 @@
 package redis
 
 import (
+	"bytes"
+	"log"
 	"strings"
 	"testing"
 
@@ -25,8 +27,9 @@ func TestCheck(t *testing.T) {
 			args: []string{"--maxmemory-policy", "volatile-ttl"}, want: []string{`maxmemory-policy is "volatile-ttl"`},
 		},
 		"nothing is kept": {args: []string{"--save", ""}, want: []string{"neither appendonly nor save"}},
-		"no CONFIG": {
-			args: []string{"--save", "", "--rename-command", "CONFIG", ""}, want: []string{"snapshots cannot be read"},
+		"no CONFIG":       {args: []string{"--save", "", "--rename-command", "CONFIG", ""}},
+		"evicts, and no CONFIG": {
+			args: []string{"--maxmemory-policy", "allkeys-lru", "--rename-command", "CONFIG", ""}, want: []string{"allkeys-lru"},
 		},
 		"all of it": {
 			args: []string{"--save", "", "--maxmemory-policy", "allkeys-random", "--replicaof", "127.0.0.1 1"},
@@ -55,4 +58,33 @@ func TestCheckWithoutAServer(t *testing.T) {
 	srv := redisserver.StartPlain(t)
 	srv.Kill()
 	require.ErrorContains(t, newStore(t, connect(t, srv), redisstore.Config{}).Check(t.Context()), "read INFO")
+}
+
+// Managed services disable or deny these commands. Not parallel: it redirects the default logger.
+func TestCheckWithoutInfoOrConfig(t *testing.T) {
+	var logged bytes.Buffer
+	defer log.SetOutput(log.Writer())
+	log.SetOutput(&logged)
+	srv := redisserver.StartPlain(t, "--rename-command", "INFO", "", "--rename-command", "CONFIG", "")
+	require.NoError(t, newStore(t, connect(t, srv), redisstore.Config{}).Check(t.Context()))
+	require.Contains(t, logged.String(), "maxmemory-policy")
+	require.Contains(t, logged.String(), "appendonly")
+}
+
+func TestCheckWithAWrongPassword(t *testing.T) {
+	t.Parallel()
+	client := redisserver.StartPlain(t).User("resetpass >other ~* +@all")
+	require.ErrorContains(t, newStore(t, client, redisstore.Config{}).Check(t.Context()), "WRONGPASS")
+}
+
+func TestDocumentedPermissions(t *testing.T) {
+	t.Parallel()
+	srv := redisserver.StartPlain(t)
+	s := newStore(t, srv.User(srv.DocumentedRules("../../../contrib/redis/README.md")), redisstore.Config{Consumer: "mailer"})
+	require.NoError(t, s.Check(t.Context()))
+	require.NoError(t, deliver(t.Context(), s, "m"))
+	seen, err := s.Seen(t.Context(), "m")
+	require.NoError(t, err)
+	require.True(t, seen)
+	require.NoError(t, s.Forget(t.Context(), "m"))
 }
