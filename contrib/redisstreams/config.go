@@ -1,77 +1,79 @@
 package redistx
 
 import (
+	"cmp"
 	"fmt"
 	"log/slog"
-	"math"
 	"time"
 
+	"github.com/txidem/txidem-go/internal/consume"
 	"github.com/txidem/txidem-go/txidem"
 )
 
-// What is used where [Config] says nothing.
+// The defaults of [Config].
 const (
 	DefaultMinIdle = 30 * time.Second
-	DefaultTimeout = 5 * time.Minute
+	DefaultTimeout = consume.DefaultTimeout
 )
 
-// minMinIdle is the shortest MinIdle in which a live worker of a busy machine is to be heard of.
-const minMinIdle = 500 * time.Millisecond
+const (
+	packageName = "redistx"
+
+	// minMinIdle leaves a worker on a busy machine enough time to renew its entries.
+	minMinIdle = 500 * time.Millisecond
+)
 
 // Config says what is consumed, and how. Stream, Group and DeadLetter are required.
 type Config struct {
 	// Stream is the key of the stream. Required.
 	Stream string
 
-	// Group is its consumer group: each group has every message handled. Create it first, by XGROUP CREATE. Required.
+	// Group is the consumer group. Create it first, with XGROUP CREATE. Required.
 	Group string
 
-	// DeadLetter is the key of another stream, to which a message is moved that no redelivery helps. It comes into being with
-	// its first message. In a Cluster it has to be in the slot of Stream: {charges} and {charges}:dead. Required.
+	// DeadLetter is the key of the stream for messages that fail permanently. The first dead letter creates it. In a cluster
+	// or ring it needs the hash tag of Stream: {charges} and {charges}:dead. Required.
 	DeadLetter string
 
-	// MinIdle is how long nothing is heard of a message's worker until another takes the message over. It can be shorter than
-	// the handler takes. Give it the same value everywhere in a group. At least 500 ms, default 30 s ([DefaultMinIdle]).
+	// MinIdle is how long after a worker's last renewal its messages are taken over. It can be shorter than the handler
+	// takes. Use the same value throughout a group. At least 500 ms, default 30 s ([DefaultMinIdle]).
 	MinIdle time.Duration
 
 	// Concurrency is how many handlers run at once. Each needs a connection of the Guard's pool. Default 1.
 	Concurrency int
 
-	// Timeout ends the context of a handler. It bounds all that a delivery does, the waits for a connection and for a copy in
-	// flight too, and frees the message of a handler that hangs: another worker takes it over after MinIdle. Give it what the
-	// handler needs and half a minute for the rest: where it ends before the Guard's InFlightWait, a copy in flight counts as a
-	// failure. Default 5 minutes ([DefaultTimeout]).
+	// Timeout ends the context of an attempt, including its waits for a connection and for a concurrent duplicate, so it
+	// should exceed the Guard's InFlightWait. If the handler still does not return, its message is taken over after MinIdle.
+	// Default 5 minutes ([DefaultTimeout]).
 	Timeout time.Duration
 
-	// GiveUpAfter is after how many deliveries a message that goes on to fail is parked. One whose worker ended in the last of
-	// them is parked without another try: it may be what ends the workers. Default: never.
+	// GiveUpAfter is the number of failed deliveries after which a message is dead-lettered. A worker's crash counts; system
+	// failures and waits for a concurrent duplicate do not. Default: never.
 	GiveUpAfter int
 
-	// Logger is told of each delivery that ends in neither an ack nor a copy in flight. Default slog.Default().
+	// Logger receives failures, dead letters and pauses. Default slog.Default().
 	Logger *slog.Logger
+
+	// Backoff sets the delay before a retry. Default 1 s, doubling up to 1 minute.
+	Backoff txidem.Backoff
+
+	// Health receives the consumer's state, for a readiness probe. Optional.
+	Health *txidem.Health
+
+	// Observer receives the consumer's events, for metrics. Optional.
+	Observer txidem.ConsumerObserver
 }
 
-// resolve fills in the defaults.
-func (c Config) resolve() Config {
-	if c.MinIdle == 0 {
-		c.MinIdle = DefaultMinIdle
+func (c Config) policy() consume.Config {
+	return consume.Config{
+		Package: packageName, Info: txidem.ConsumerInfo{Broker: "redis", Source: c.Stream + "/" + c.Group},
+		Concurrency: c.Concurrency, Timeout: c.Timeout, GiveUpAfter: c.GiveUpAfter, Backoff: c.Backoff,
+		Logger: cmp.Or(c.Logger, slog.Default()).With(slog.String("stream", c.Stream), slog.String("group", c.Group)),
+		Health: c.Health, Observer: c.Observer,
 	}
-	if c.Concurrency == 0 {
-		c.Concurrency = 1
-	}
-	if c.Timeout == 0 {
-		c.Timeout = DefaultTimeout
-	}
-	if c.GiveUpAfter == 0 {
-		c.GiveUpAfter = math.MaxInt
-	}
-	if c.Logger == nil {
-		c.Logger = slog.Default()
-	}
-	return c
 }
 
-// validate returns the first thing that is wrong, as a *txidem.ConfigError. The defaults are filled in.
+// validate returns a *txidem.ConfigError for the first invalid field that the policy does not check.
 func (c Config) validate() error {
 	switch {
 	case c.Stream == "":
@@ -84,12 +86,6 @@ func (c Config) validate() error {
 	case c.MinIdle < minMinIdle:
 		return &txidem.ConfigError{Field: "MinIdle", Problem: fmt.Sprintf("is %s, in which a live worker cannot be told from a "+
 			"dead one: set %s or more, 30s is usual", c.MinIdle, minMinIdle)}
-	case c.Concurrency < 0:
-		return &txidem.ConfigError{Field: "Concurrency", Problem: "is negative"}
-	case c.Timeout < 0:
-		return &txidem.ConfigError{Field: "Timeout", Problem: "is negative"}
-	case c.GiveUpAfter < 0:
-		return &txidem.ConfigError{Field: "GiveUpAfter", Problem: "is negative"}
 	default:
 		return nil
 	}

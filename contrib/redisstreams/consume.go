@@ -1,126 +1,71 @@
 package redistx
 
 import (
+	"cmp"
 	"context"
-	"encoding/json"
 	"fmt"
-	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/txidem/txidem-go/internal/consume"
 	"github.com/txidem/txidem-go/txidem"
 )
 
-// Handler processes a message. txidem.Wrap, WrapPipeline, WrapLease and the others return one for messages of type
-// redis.XMessage, and [JSON] makes one for a type of yours. It leaves the ack to [Consume]; nil means that the message is
-// done with.
+// Handler processes a message, and leaves the ack to [Consume]. txidem.Wrap, WrapPipeline, WrapLease and the others return
+// one for messages of type redis.XMessage, and [JSON] makes one for a type of yours.
 type Handler func(context.Context, redis.XMessage) error
 
-// JSON makes a Handler from one for messages of a type of yours, which are JSON in this field of their entries. An entry
-// without it, or with something else in it, is parked. It panics when handle is nil.
+// JSON returns a Handler that decodes one field of the entry as JSON. The other fields become the message's txidem.Headers.
+// An entry whose field is missing or cannot be decoded is dead-lettered. JSON panics when handle is nil.
 func JSON[M any](field string, handle func(context.Context, M) error) Handler {
-	if handle == nil {
-		panic("redistx: JSON needs a handler")
-	}
-	return func(ctx context.Context, msg redis.XMessage) error {
-		text, ok := msg.Values[field].(string)
+	return consume.JSON(packageName, func(msg redis.XMessage) ([]byte, txidem.Headers, error) {
+		body, ok := msg.Values[field].(string)
 		if !ok {
-			return txidem.Permanent(fmt.Errorf("redistx: the entry has no field %q", field))
+			return nil, nil, consume.Undecodable(fmt.Errorf("redistx: the entry has no field %q", field))
 		}
-		var m M
-		if err := json.Unmarshal([]byte(text), &m); err != nil {
-			return txidem.Permanent(fmt.Errorf("redistx: read field %q as JSON: %w", field, err))
+		headers := txidem.Headers{}
+		for name, value := range msg.Values {
+			if text, ok := value.(string); ok && name != field {
+				headers[name] = []string{text}
+			}
 		}
-		return handle(ctx, m)
-	}
+		return []byte(body), headers, nil
+	}, handle)
 }
 
-// Consume has the messages of a consumer group processed until ctx ends, and tells the server what became of each; the
-// package's documentation has the table. It first checks cfg and the server, and returns an error that says what to change.
+// Consume processes the messages of a consumer group until ctx ends. It first checks cfg and the server, and returns an error
+// that says what to change.
 //
-// When ctx ends it takes no more messages, lets the handlers that are at work finish, gives back what else it holds, and
-// returns nil. Kill the process if that takes too long: nothing is lost by it. It returns an error when the group is gone or
-// the client was closed. It may be called several times for one group, in one process or in many. It panics when handle is
-// nil.
+// When ctx ends it stops fetching, waits for the running handlers, releases its other messages and returns nil. It returns an
+// error when the group is deleted, access is denied or the client is closed; it retries after any other error from Redis. It
+// may be called several times for one group, in one process or in many. It panics when handle is nil.
 func Consume(ctx context.Context, client redis.UniversalClient, handle Handler, cfg *Config) error {
 	if handle == nil {
 		panic("redistx: Consume needs a handler")
 	}
-	if cfg == nil {
-		cfg = &Config{}
+	c := &consumer{client: client, handle: handle}
+	if cfg != nil {
+		c.cfg = *cfg
 	}
-	c := &consumption{
-		client: client, handle: handle, cfg: cfg.resolve(), held: holdings{until: map[*delivery]time.Time{}},
-	}
-	if err := c.check(ctx); err != nil {
+	c.cfg.MinIdle = cmp.Or(c.cfg.MinIdle, DefaultMinIdle)
+	var err error
+	if c.policy, err = consume.New(c.cfg.policy()); err != nil {
 		return err
 	}
-	return c.work(ctx)
+	c.policy.AckDeadline = c.cfg.MinIdle
+	return c.policy.Run(ctx, c.check, c.fetch)
 }
 
-// consumption is one call of Consume.
-type consumption struct {
+// consumer is one call of Consume.
+type consumer struct {
 	client redis.UniversalClient
 	handle Handler
-	cfg    Config        // with its defaults
-	places chan struct{} // one for each handler that may run now
-	atWork sync.WaitGroup
-	held   holdings
-	looked time.Time    // when there was last no message of a dead worker
-	outage atomic.Int64 // when the server last gave no answer, in Unix milliseconds
-}
+	cfg    Config
+	policy *consume.Consumer
 
-// work takes messages, and tells the server that they are at work until the last of them is done with.
-func (c *consumption) work(ctx context.Context) error {
-	c.places = make(chan struct{}, c.cfg.Concurrency)
-	for range c.cfg.Concurrency {
-		c.places <- struct{}{}
-	}
-	beating, stopBeating := context.WithCancel(context.WithoutCancel(ctx))
-	var beats sync.WaitGroup
-	beats.Go(func() { c.beat(beating) })
-	defer beats.Wait()
-	defer stopBeating()
-
-	ctx, stop := context.WithCancel(ctx)
-	err := c.take(ctx)
-	stop()
-	c.atWork.Wait()
-	return err
-}
-
-// start has messages handled, each as soon as there is a place for it.
-func (c *consumption) start(ctx context.Context, found []*delivery) {
-	for _, d := range found {
-		c.held.keep(d, forever)
-	}
-	for _, d := range found {
-		if !c.place(ctx) {
-			d.giveBack(ctx)
-			continue
-		}
-		c.atWork.Go(func() { d.work(ctx) })
-	}
-}
-
-// place waits for a place to run a handler in. It reports false when ctx has ended.
-func (c *consumption) place(ctx context.Context) bool {
-	if ctx.Err() != nil {
-		return false
-	}
-	select {
-	case <-c.places:
-		return true
-	case <-ctx.Done():
-		return false
-	}
-}
-
-func pause(ctx context.Context, d time.Duration) {
-	select {
-	case <-ctx.Done():
-	case <-time.After(d):
-	}
+	abort   context.CancelCauseFunc   // ends fetch with an error
+	kept    atomic.Int64              // entries that wait in memory for a retry or for their dead letter to be stored
+	failure atomic.Pointer[time.Time] // when a request last failed
 }

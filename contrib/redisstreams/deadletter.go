@@ -2,56 +2,93 @@ package redistx
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"log/slog"
 	"maps"
 	"slices"
-	"strings"
-	"time"
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/txidem/txidem-go/internal/consume"
 	"github.com/txidem/txidem-go/txidem"
 )
 
-// The fields of a dead letter, beside those that the message had.
+// The fields that a dead letter has after the entry's own. They replace those of an earlier dead letter.
 const (
-	FieldError  = "txidem-error"  // why it was parked
-	FieldStream = "txidem-stream" // in which it was
-	FieldID     = "txidem-id"     // its id there
-	FieldGroup  = "txidem-group"  // which gave it up
+	FieldError  = "txidem-error"  // the reason
+	FieldStream = "txidem-stream" // the source stream
+	FieldID     = "txidem-id"     // the entry's id in that stream
+	FieldGroup  = "txidem-group"  // the group that gave up on it
 )
 
-// move stores a dead letter and acks the message, both or neither: an XADD that fails ends the script, where a MULTI would
-// go on to the XACK. A message that is not pending was settled already, unless it was trimmed: then it is only here.
-var move = redis.NewScript(`
-local stream, dead, group, id = KEYS[1], KEYS[2], ARGV[1], ARGV[2]
-if #redis.call('XPENDING', stream, group, id, id, 1) == 0 and #redis.call('XRANGE', stream, id, id) == 1 then
-	return 0
+// moveScript stores a dead letter and acks the entry, both or neither: a failed XADD ends a script, whereas MULTI would go on
+// to the XACK. It copies the fields from the stream, which has their order and repeated names, or else from its arguments.
+// Lua passes at most 8,000 arguments, so a longer letter is returned for the caller to store.
+var moveScript = entryScript(`
+if fields and #redis.call('XPENDING', stream, group, id, id, 1) == 0 then return {} end
+local added = {'` + FieldError + `', ARGV[4], '` + FieldStream + `', stream, '` + FieldID + `', id, '` + FieldGroup + `', group}
+local source, letter, replaced = fields or ARGV, {}, {}
+for i = 1, #added, 2 do replaced[added[i]] = true end
+for i = fields and 1 or 5, #source, 2 do
+	if not replaced[source[i]] then
+		table.insert(letter, source[i])
+		table.insert(letter, source[i + 1])
+	end
 end
-redis.call('XADD', dead, '*', unpack(ARGV, 3))
-return redis.call('XACK', stream, group, id)`)
+for _, text in ipairs(added) do table.insert(letter, text) end
+if #letter > 7900 then return letter end
+redis.call('XADD', KEYS[2], '*', unpack(letter))
+if not reused then redis.call('XACK', stream, group, id) end
+return {}`)
 
-// park moves the message to the dead letter stream. When that fails the message is kept, and tried again.
-func (d *delivery) park(ctx context.Context, cause error) time.Duration {
-	args := append([]any{d.cfg.Group, d.msg.ID}, d.letter(cause)...)
-	if err := move.Run(ctx, d.client, []string{d.cfg.Stream, d.cfg.DeadLetter}, args...).Err(); err != nil {
-		d.unstored++
-		after := txidem.Settle(err, d.unstored).After
-		d.log(ctx, slog.LevelError, "dead letter not stored, and the message kept", slog.Any("error", err),
-			slog.Duration("after", after))
-		return after
+// DeadLetter implements consume.Message.
+func (e *entry) DeadLetter(ctx context.Context, reason string) error {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	err := e.move(ctx, reason)
+	if err == nil {
+		return nil
 	}
-	d.log(ctx, slog.LevelError, "message parked", slog.Any("error", cause), slog.String("to", d.cfg.DeadLetter))
-	return 0
+	e.owner = ownerRejected
+	if e.keep(maxKeptForDeadLetter) {
+		return err
+	}
+	if claimErr := e.claim(ctx, e.owner, 0, e.attempt-1); claimErr != nil {
+		return errors.Join(err, claimErr)
+	}
+	e.close()
+	return fmt.Errorf("%w (%w until MinIdle has passed)", err, consume.ErrLost)
 }
 
-// letter has the fields of the message, in the order of their names, and the reason.
-func (d *delivery) letter(cause error) []any {
-	var fields []any
-	for _, name := range slices.Sorted(maps.Keys(d.msg.Values)) {
-		fields = append(fields, name, d.msg.Values[name])
+func (e *entry) move(ctx context.Context, reason string) error {
+	args := []any{e.cfg.Group, e.msg.ID, e.digest, reason}
+	for _, name := range slices.Sorted(maps.Keys(e.msg.Values)) {
+		args = append(args, name, e.msg.Values[name])
 	}
-	reason, _, _ := strings.Cut(cause.Error(), "\n")
-	return append(fields,
-		FieldError, reason, FieldStream, d.cfg.Stream, FieldID, d.msg.ID, FieldGroup, d.cfg.Group)
+	unstored, err := e.eval(ctx, moveScript, []string{e.cfg.Stream, e.cfg.DeadLetter}, args...).Slice()
+	switch {
+	case err != nil:
+	case len(unstored) == 0:
+		e.close()
+	default: // Ack follows
+		_, err = bounded(ctx, func(ctx context.Context) (string, error) {
+			return e.client.XAdd(ctx, &redis.XAddArgs{Stream: e.cfg.DeadLetter, Values: unstored}).Result()
+		})
+	}
+	return err
+}
+
+// rescue dead-letters a trimmed entry that cannot stay in memory. last is the error of its latest attempt, if any.
+func (e *entry) rescue(ctx context.Context, last error) error {
+	cause := errTrimmed
+	if last != nil {
+		cause = fmt.Errorf("%w; last error: %w", errTrimmed, last)
+	}
+	delivery := e.policy.Receive(consume.Receipt{Attrs: []slog.Attr{slog.String("id", e.msg.ID)}})
+	defer delivery.Close()
+	if _, err := delivery.DeadLetter(ctx, consume.Verdict{Err: txidem.Permanent(cause)}, e.move); err != nil {
+		return fmt.Errorf("%w, and is lost when this consumer stops: %w", errTrimmed, err)
+	}
+	return nil
 }

@@ -1,22 +1,14 @@
 package test
 
 import (
-	"context"
-	"errors"
-	"os"
-	"regexp"
-	"strconv"
-	"strings"
+	"bytes"
+	"log/slog"
 	"testing"
 	"time"
 
-	"github.com/redis/go-redis/v9"
 	"github.com/stretchr/testify/require"
 
 	redistx "github.com/txidem/txidem-go/contrib/redisstreams"
-	"github.com/txidem/txidem-go/integration/contrib/brokers/internal/flaky"
-	"github.com/txidem/txidem-go/integration/harness/await"
-	"github.com/txidem/txidem-go/integration/harness/child"
 	"github.com/txidem/txidem-go/integration/harness/redisserver"
 )
 
@@ -55,53 +47,20 @@ func TestEviction(t *testing.T) {
 	require.ErrorContains(t, redistx.Consume(t.Context(), q.client, refuse, config(redistx.Config{})), "set noeviction")
 }
 
-// The README's access list is enough.
-func TestAccessList(t *testing.T) {
+func TestCleanStartLogsAndCreatesNothing(t *testing.T) {
 	t.Parallel()
-	readme, err := os.ReadFile("../../../../contrib/redisstreams/README.md")
-	require.NoError(t, err)
-	list := regexp.MustCompile(`(?s)An access list has to allow (.*?)\.\n`).FindSubmatch(readme)
-	require.NotNil(t, list)
 	q := newQueue(t)
-	rules := []any{"ACL", "SETUSER", "ledger", "on", "nopass", "~charges*"}
-	for _, command := range regexp.MustCompile("`(.*?)`").FindAllSubmatch(list[1], -1) {
-		rules = append(rules, "+"+string(command[1]))
-	}
-	require.NoError(t, q.client.Do(t.Context(), rules...).Err())
-	options := *q.client.Options()
-	options.Username, options.Password = "ledger", "any"
-	q.client = redis.NewClient(&options)
-	t.Cleanup(func() { _ = q.client.Close() })
-
 	q.publish("{}")
-	handle, calls := counted(func(context.Context, redis.XMessage) error { return errors.New("not yet") })
-	q.consume(handle, redistx.Config{GiveUpAfter: 2})
-	await.Until(t, "a dead letter", func() bool { return len(q.letters()) == 1 })
-	require.EqualValues(t, 2, calls.Load())
+	var log bytes.Buffer
+	require.NoError(t, start(t, q.client, config(redistx.Config{Logger: slog.New(slog.NewTextHandler(&log, nil))})))
+	require.Empty(t, log.String())
+	require.EqualValues(t, 1, q.do("DBSIZE"))
 }
 
-// In a Cluster a script reaches both streams only when they are in one slot.
-func TestCluster(t *testing.T) {
+func TestReplica(t *testing.T) {
 	t.Parallel()
-	server := redisserver.Start(t, "--cluster-enabled", "yes", "--cluster-port", strconv.Itoa(child.FreePort()))
-	q := &queue{t: t, server: server, client: server.Client()}
-	require.NoError(t, q.client.ClusterAddSlotsRange(t.Context(), 0, 16383).Err())
-	await.Until(t, "a Cluster", func() bool {
-		info, err := q.client.ClusterInfo(t.Context()).Result()
-		return err == nil && strings.Contains(info, "cluster_state:ok")
-	})
-	q.createGroup()
-	client := redis.NewClusterClient(&redis.ClusterOptions{Addrs: []string{server.Addr()}})
-	t.Cleanup(func() { _ = client.Close() })
-	cfg := config(redistx.Config{})
-	require.ErrorContains(t, redistx.Consume(t.Context(), client, refuse, cfg), "the same {tag}")
-
-	cfg.DeadLetter = "{charges}:dead"
-	ctx, stop := context.WithCancel(t.Context())
-	ended := make(chan error, 1)
-	go func() { ended <- redistx.Consume(ctx, client, new(flaky.Handler[redis.XMessage]).Handle, cfg) }()
-	q.publish("{}")
-	q.settled()
-	stop()
-	require.NoError(t, await.Receive(t, "the end of Consume", ended))
+	q := newQueue(t)
+	master := redisserver.StartPlain(t, "--repl-diskless-sync", "yes", "--repl-diskless-sync-delay", "3600")
+	q.do("REPLICAOF", "127.0.0.1", master.Port())
+	require.ErrorContains(t, start(t, q.client, config(redistx.Config{})), "connect to the master")
 }

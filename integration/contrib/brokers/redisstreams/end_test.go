@@ -7,10 +7,12 @@ import (
 	"time"
 
 	"github.com/redis/go-redis/v9"
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	redistx "github.com/txidem/txidem-go/contrib/redisstreams"
 	"github.com/txidem/txidem-go/integration/harness/await"
+	"github.com/txidem/txidem-go/integration/harness/need"
 	"github.com/txidem/txidem-go/txidem"
 )
 
@@ -136,4 +138,26 @@ func TestGroupIsGone(t *testing.T) {
 			require.ErrorContains(t, await.Receive(t, "the end of Consume", ended), "group ledger of stream charges")
 		})
 	}
+}
+
+// Shutdown is bounded even if the server stops responding and the client has no timeouts.
+func TestShutdownWithAStalledServer(t *testing.T) {
+	t.Parallel()
+	need.FullRun(t)
+	q := newQueue(t)
+	q.publish("{}")
+	client := redis.NewClient(&redis.Options{Addr: q.server.Addr(), ReadTimeout: -1})
+	t.Cleanup(func() { _ = client.Close() })
+	ctx, stop := context.WithCancel(t.Context())
+	defer stop()
+	ended := make(chan error, 1)
+	go func() {
+		ended <- redistx.Consume(ctx, client, func(ctx context.Context, msg redis.XMessage) error {
+			assert.NoError(t, q.client.Do(ctx, "CLIENT", "PAUSE", time.Hour.Milliseconds(), "WRITE").Err())
+			stop()
+			return refuse(ctx, msg)
+		}, config(redistx.Config{Concurrency: 2}))
+	}()
+	require.NoError(t, await.Receive(t, "the end of Consume", ended))
+	require.EqualValues(t, 1, q.group().Pending)
 }

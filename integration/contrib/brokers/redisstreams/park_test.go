@@ -4,8 +4,10 @@ import (
 	"context"
 	"errors"
 	"runtime"
+	"slices"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/redis/go-redis/v9"
 	"github.com/stretchr/testify/require"
@@ -23,9 +25,9 @@ func refuse(context.Context, redis.XMessage) error {
 func TestPark(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct{ field, data, reason string }{
-		"no JSON":  {"data", "{", `redistx: read field "data" as JSON: unexpected end of JSON input`},
-		"no field": {"body", "{}", `redistx: the entry has no field "body"`},
-		"refused":  {"data", "{}", "no such account"},
+		"no JSON":  {"data", "{", `^redistx: .*: unexpected end of JSON input$`},
+		"no field": {"body", "{}", `^redistx: the entry has no field "body"$`},
+		"refused":  {"data", "{}", "^no such account$"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -42,8 +44,10 @@ func TestPark(t *testing.T) {
 
 			letters := q.letters()
 			require.Len(t, letters, 1)
+			require.Regexp(t, c.reason, letters[0].Values[redistx.FieldError])
+			delete(letters[0].Values, redistx.FieldError)
 			require.Equal(t, map[string]any{
-				"tenant": "acme\x00\xff", "data": c.data, redistx.FieldError: c.reason,
+				"tenant": "acme\x00\xff", "data": c.data,
 				redistx.FieldStream: "charges", redistx.FieldGroup: "ledger", redistx.FieldID: id,
 			}, letters[0].Values)
 			require.EqualValues(t, 1, calls.Load())
@@ -85,7 +89,7 @@ func TestGiveUpOnWhatEndsWorkers(t *testing.T) {
 	q.settled()
 	letters := q.letters()
 	require.Len(t, letters, 1)
-	require.Contains(t, letters[0].Values[redistx.FieldError], "never answered")
+	require.Contains(t, letters[0].Values[redistx.FieldError], "without an ack")
 	require.Zero(t, calls.Load())
 }
 
@@ -105,7 +109,7 @@ func (u *unconfirmed) ProcessHook(next redis.ProcessHook) redis.ProcessHook {
 	return func(ctx context.Context, cmd redis.Cmder) error {
 		err := next(ctx, cmd)
 		args := cmd.Args()
-		if err == nil && len(args) > 6 && args[4] == "charges:dead" && u.lost.CompareAndSwap(false, true) {
+		if err == nil && slices.Contains(args, any("no such account")) && u.lost.CompareAndSwap(false, true) {
 			err = errors.New("the connection is lost")
 			cmd.SetErr(err)
 		}
@@ -120,9 +124,9 @@ func TestDeadLetterTwice(t *testing.T) {
 	lossy := &unconfirmed{}
 	q.client.AddHook(lossy)
 	q.publish("{}")
-	handle, calls := counted(refuse)
-	q.consume(handle, redistx.Config{})
-	await.Until(t, "another try", func() bool { return calls.Load() == 2 })
+	stored := &logCounter{text: "message dead-lettered"}
+	q.consume(refuse, redistx.Config{MinIdle: time.Hour, Logger: stored.logger()})
+	stored.await(t, 1)
 	q.settled()
 	require.True(t, lossy.lost.Load())
 	require.Len(t, q.letters(), 1)
@@ -140,12 +144,14 @@ func TestDeadLetterStreamIsAway(t *testing.T) {
 		}
 		return refuse(ctx, msg)
 	})
-	q.consume(handle, redistx.Config{GiveUpAfter: 1})
+	unstored := &logCounter{text: "dead letter not stored"}
+	q.consume(handle, redistx.Config{GiveUpAfter: 1, Logger: unstored.logger()})
 	q.publish("ready")
 	await.Receive(t, "a worker that is ready", ready)
 	require.NoError(t, q.client.Set(t.Context(), "charges:dead", "no stream", 0).Err())
 	q.publish("{}")
-	await.Until(t, "two attempts", func() bool { return calls.Load() >= 3 })
+	unstored.await(t, 2)
+	require.EqualValues(t, 2, calls.Load(), "only the dead letter is retried")
 	require.NoError(t, q.client.Del(t.Context(), "charges:dead").Err())
 	q.settled()
 	letters := q.letters()

@@ -121,3 +121,36 @@ func (q *queue) letters() []redis.XMessage {
 	require.NoError(q.t, err)
 	return letters
 }
+
+func succeed(context.Context, redis.XMessage) error { return nil }
+
+// do runs a command that must succeed.
+func (q *queue) do(args ...any) any {
+	q.t.Helper()
+	reply, err := q.client.Do(q.t.Context(), args...).Result()
+	require.NoError(q.t, err)
+	return reply
+}
+
+// fill publishes count entries with the same data.
+func (q *queue) fill(count int, data string) {
+	q.t.Helper()
+	q.do("EVAL", `for _ = 1, ARGV[1] do redis.call('XADD', KEYS[1], '*', 'data', ARGV[2]) end return 0`, 1, "charges", count, data)
+}
+
+// restricted returns the queue as a user with the README's permissions, changed by rules.
+func (q *queue) restricted(rules string) *queue {
+	q.t.Helper()
+	documented := q.server.DocumentedRules("../../../../contrib/redisstreams/README.md")
+	return &queue{t: q.t, client: q.server.User(documented + " " + rules)}
+}
+
+// start consumes until the handler is called, and returns nil then, or the error with which Consume ended earlier.
+func start(t *testing.T, client redis.UniversalClient, cfg *redistx.Config) error {
+	t.Helper()
+	ctx, stop := context.WithTimeout(t.Context(), await.Limit)
+	defer stop()
+	err := redistx.Consume(ctx, client, func(context.Context, redis.XMessage) error { stop(); return nil }, cfg)
+	require.NotErrorIs(t, ctx.Err(), context.DeadlineExceeded, "Consume neither worked nor returned")
+	return err
+}

@@ -133,7 +133,7 @@ func TestWorkerDied(t *testing.T) {
 // A worker that holds a message sends four heartbeats per MinIdle and logs each one that fails. Six failures therefore
 // mean an outage longer than MinIdle.
 const (
-	missedHeartbeat  = "messages at work not claimed"
+	missedHeartbeat  = "ack deadline not extended"
 	outageHeartbeats = 6
 )
 
@@ -213,30 +213,36 @@ func TestTrimmedAtWork(t *testing.T) {
 	require.EqualValues(t, 2, calls.Load())
 }
 
-// While every message fails, a worker does not read the whole stream.
+// While the system is unavailable a worker does not read the whole stream, and neither the pause nor a shutdown during it
+// spends a delivery.
 func TestEverythingFails(t *testing.T) {
 	t.Parallel()
-	const published, most = 1500, 1000 + 8
-	q := newQueue(t)
-	_, err := q.client.Pipelined(t.Context(), func(pipe redis.Pipeliner) error {
-		for range published {
-			pipe.XAdd(t.Context(), &redis.XAddArgs{Stream: "charges", Values: []string{"data", "{}"}})
-		}
-		return nil
-	})
-	require.NoError(t, err)
-	var well atomic.Bool
-	full := &logCounter{text: "no new messages are taken"}
-	q.consume(func(context.Context, redis.XMessage) error {
-		if !well.Load() {
-			return errors.New("the database is away")
-		}
-		return nil
-	}, redistx.Config{Concurrency: 8, Logger: full.logger()})
-	full.await(t, 1)
-	pending := q.group().Pending
-	require.GreaterOrEqual(t, pending, int64(most))
-	require.Less(t, pending, int64(most+8))
-	well.Store(true)
+	const concurrency = 8
+	q := newQueue(t, "--appendfsync", "no")
+	q.fill(1500, "{}")
+	cfg := redistx.Config{Concurrency: concurrency, GiveUpAfter: 1, MinIdle: time.Hour, Backoff: txidem.Backoff{Max: 10 * time.Millisecond}}
+	handle, calls := counted(func(context.Context, redis.XMessage) error { return txidem.Unavailable(errors.New("down")) })
+	stop := q.consume(handle, cfg)
+	await.Until(t, "many attempts", func() bool { return calls.Load() > 200 })
+	require.NoError(t, stop())
+	require.LessOrEqual(t, q.group().Pending, int64(2*concurrency))
+	require.Zero(t, q.pending().RetryCount)
+	q.consume(succeed, cfg)
 	q.settled()
+	require.Empty(t, q.letters())
+}
+
+// An operator can discard a failing entry with XACK.
+func TestEntryAckedElsewhere(t *testing.T) {
+	t.Parallel()
+	q := newQueue(t)
+	q.publish("{}")
+	dropped := &logCounter{text: "no longer pending"}
+	stop := q.consume(func(ctx context.Context, msg redis.XMessage) error {
+		return errors.Join(errors.New("not yet"), q.client.XAck(ctx, "charges", "ledger", msg.ID).Err())
+	}, redistx.Config{Logger: dropped.logger()})
+	dropped.await(t, 1)
+	require.NoError(t, stop())
+	require.Zero(t, q.group().Pending)
+	require.Empty(t, q.letters())
 }
