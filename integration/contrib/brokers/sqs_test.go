@@ -36,7 +36,7 @@ type sqsBroker struct {
 func (b *sqsBroker) start(t *testing.T) {
 	t.Helper()
 	if b.server != nil {
-		b.server.Restart()
+		b.server.Restart(t)
 		return
 	}
 	b.server = sqsserver.Start(t)

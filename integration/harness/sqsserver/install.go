@@ -1,67 +1,47 @@
 package sqsserver
 
 import (
-	_ "embed"
+	"context"
+	"crypto/sha256"
+	"embed"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"runtime"
-	"sync"
-	"testing"
 
-	"github.com/txidem/txidem-go/integration/harness/need"
+	"github.com/txidem/txidem-go/integration/harness/cache"
 )
 
-// What is installed from npm: the server, and a Node.js with SQLite in it, which the server keeps its messages in.
-const (
-	fauxqs = "fauxqs@2.8.0"
-	node   = "@22.24.0"
-)
+//go:embed launcher/*.py
+var launcher embed.FS
 
-//go:embed serve.mjs
-var script string
+//go:embed launcher/requirements.txt
+var requirements []byte
 
-// serve returns a command that runs the script. What it needs is installed once, in the folder for temporary files.
-func serve(tb testing.TB, args ...string) *exec.Cmd {
-	tb.Helper()
-	processor := runtime.GOARCH
-	if processor == "amd64" {
-		processor = "x64"
+// Install installs moto from PyPI into the shared cache, unless it is there, and returns the Python interpreter that has it.
+func Install(ctx context.Context) (string, error) {
+	folder, err := cache.Install(ctx, fmt.Sprintf("moto-%.4x", sha256.Sum256(requirements)), func(folder string) error {
+		if err := run(ctx, "python3", "-m", "venv", folder); err != nil {
+			return err
+		}
+		file := filepath.Join(folder, "requirements.txt")
+		if err := os.WriteFile(file, requirements, 0o600); err != nil {
+			return err
+		}
+		return run(ctx, interpreter(folder), "-m", "pip", "install", "--no-compile", "--requirement", file)
+	})
+	if err != nil {
+		return "", fmt.Errorf("sqsserver: install moto, which needs Python 3.11 or later with venv: %w", err)
 	}
-	nodejs := "node-" + runtime.GOOS + "-" + processor
-	folder := filepath.Join(os.TempDir(), "txidem-servers", fauxqs+"-node"+node)
-	install(tb, folder, fauxqs, nodejs+node)
-	program := filepath.Join(folder, "node_modules", nodejs, "bin", "node")
-	cmd := exec.Command(program, append([]string{"--no-warnings", "--input-type=module", "--eval", script, "--"}, args...)...)
-	cmd.Dir = folder // where the script finds what it imports
-	return cmd
+	return interpreter(folder), nil
 }
 
-// installing is held by the test that installs the server for all in this process.
-var installing sync.Mutex
+func interpreter(venv string) string { return filepath.Join(venv, "bin", "python") }
 
-// install makes the folder appear at once, if it is not there: another process may be about to do the same.
-func install(tb testing.TB, folder string, packages ...string) {
-	tb.Helper()
-	installing.Lock()
-	defer installing.Unlock()
-	if _, err := os.Stat(folder); err == nil {
-		return
-	}
-	npm := need.Program(tb, "npm", "npm")
-	if err := os.MkdirAll(filepath.Dir(folder), 0o755); err != nil {
-		tb.Fatal(err)
-	}
-	part, err := os.MkdirTemp(filepath.Dir(folder), "part-")
-	if err != nil {
-		tb.Fatal(err)
-	}
-	defer func() { _ = os.RemoveAll(part) }() // it is there only if this failed
-	cmd := exec.Command(npm, append([]string{"install", "--no-audit", "--no-fund", "--prefix", part}, packages...)...)
+func run(ctx context.Context, program string, args ...string) error {
+	cmd := exec.CommandContext(ctx, program, args...)
 	if out, err := cmd.CombinedOutput(); err != nil {
-		tb.Fatalf("sqsserver: %s: %v\n%s", cmd, err, out)
+		return fmt.Errorf("%s: %w\n%s", cmd, err, out)
 	}
-	if err := os.Rename(part, folder); err != nil && !os.IsExist(err) {
-		tb.Fatal(err)
-	}
+	return nil
 }

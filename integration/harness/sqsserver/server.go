@@ -1,93 +1,103 @@
-// Package sqsserver runs a server that speaks SQS, as a process that a test can kill: fauxqs, from npm, which keeps its
-// messages in SQLite.
+// Package sqsserver runs moto, an emulator of SQS, SNS, EventBridge and IAM, on a loopback port.
+//
+// The scripts in launcher change moto in four ways: requests are serialized, long queues are fast, queues can survive SIGKILL,
+// and a few documented rules of SQS that moto lacks are enforced. They depend on the internals of the pinned version.
 package sqsserver
 
 import (
-	"cmp"
 	"context"
 	"fmt"
-	"net/http"
 	"os"
+	"os/exec"
+	"path/filepath"
 	"strconv"
+	"sync"
 	"testing"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
-	awshttp "github.com/aws/aws-sdk-go-v2/aws/transport/http"
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
+	"github.com/stretchr/testify/require"
 
-	"github.com/txidem/txidem-go/integration/harness/await"
 	"github.com/txidem/txidem-go/integration/harness/child"
+	"github.com/txidem/txidem-go/integration/harness/need"
 )
 
-// Env names another server to test with, by its URL. That one is not killed. The usual variables say who asks it:
-// AWS_REGION, AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, AWS_SESSION_TOKEN.
-const Env = "TXIDEM_SQS"
-
-// Server is a server on a port and a folder of its own, or the one that Env names.
+// Server is a moto process. Kill and Restart are not safe for concurrent use.
 type Server struct {
-	tb     testing.TB
-	url    string
-	port   int // 0 for another one
-	folder string
-	now    *child.Process
+	port    int
+	journal string // empty if queues are only kept in memory
+	process *child.Process
 }
 
-// Start starts a server. It is killed when the test ends.
+// Start starts a server whose queues survive Kill. It is killed when the test ends.
 func Start(tb testing.TB) *Server {
 	tb.Helper()
-	tb.Cleanup(client.CloseIdleConnections)
-	if url := os.Getenv(Env); url != "" {
-		return &Server{tb: tb, url: url}
-	}
-	port := child.FreePort()
-	s := &Server{tb: tb, url: fmt.Sprintf("http://127.0.0.1:%d", port), port: port, folder: tb.TempDir()}
-	s.Restart()
+	s := &Server{port: child.FreePort(), journal: filepath.Join(tb.TempDir(), "journal")}
+	s.Restart(tb)
+	tb.Cleanup(s.Kill)
 	return s
 }
 
+var shared struct {
+	sync.Mutex
+	server *Server
+}
+
+// Shared returns the server that the tests of a package share. TestMain must call StopShared after the last test.
+func Shared(tb testing.TB) *Server {
+	tb.Helper()
+	shared.Lock()
+	defer shared.Unlock()
+	if shared.server == nil {
+		s := &Server{port: child.FreePort()}
+		s.Restart(tb)
+		shared.server = s
+	}
+	return shared.server
+}
+
+// StopShared kills the shared server, if one was started.
+func StopShared() {
+	if shared.server != nil {
+		shared.server.Kill()
+	}
+}
+
+// URL is the endpoint of every service.
+func (s *Server) URL() string { return fmt.Sprintf("http://127.0.0.1:%d", s.port) }
+
 // Kill ends the server with SIGKILL.
-func (s *Server) Kill() {
-	if s.port != 0 {
-		s.now.Kill()
+func (s *Server) Kill() { s.process.Kill() }
+
+// Restart starts a killed server on the same port, and returns when it is ready.
+func (s *Server) Restart(tb testing.TB) {
+	tb.Helper()
+	process, err := child.Serve(tb.Context(), s.command(tb), s.probe)
+	require.NoError(tb, err)
+	s.process = process
+}
+
+func (s *Server) command(tb testing.TB) *exec.Cmd {
+	tb.Helper()
+	need.Program(tb, "python3", "python3-venv")
+	python, err := Install(tb.Context())
+	require.NoError(tb, err)
+	scripts := tb.TempDir() // only read at start
+	require.NoError(tb, os.CopyFS(scripts, launcher))
+	cmd := exec.Command(python, filepath.Join(scripts, "launcher", "serve.py"), strconv.Itoa(s.port))
+	if s.journal != "" {
+		cmd.Args = append(cmd.Args, s.journal)
 	}
-}
-
-// Restart starts the server again, with what it has stored, and returns when it answers.
-func (s *Server) Restart() {
-	s.tb.Helper()
-	if s.port == 0 {
-		s.tb.Logf("sqsserver: %s is not killed", s.url)
-		return
+	// moto uses boto3, which must not find the developer's AWS configuration.
+	cmd.Env = []string{
+		"AWS_ACCESS_KEY_ID=" + administrator, "AWS_SECRET_ACCESS_KEY=" + administrator, "AWS_EC2_METADATA_DISABLED=true",
+		"AWS_CONFIG_FILE=" + os.DevNull, "AWS_SHARED_CREDENTIALS_FILE=" + os.DevNull, "AWS_ENDPOINT_URL=" + s.URL(),
+		"MOTO_DISABLE_GLOBAL_CORS=true",
 	}
-	s.now = child.Start(s.tb, serve(s.tb, strconv.Itoa(s.port), s.folder))
-	await.Until(s.tb, "sqsserver: an answer", s.answers)
+	return cmd
 }
 
-func (s *Server) answers() bool {
-	_, err := Connect(s.url).ListQueues(s.tb.Context(), &sqs.ListQueuesInput{}, func(o *sqs.Options) {
-		o.Retryer = aws.NopRetryer{}
-	})
-	return err == nil
-}
-
-// URL is where clients connect.
-func (s *Server) URL() string { return s.url }
-
-// client is the SDK's own, but one whose idle connections can be closed.
-var client = &http.Client{Transport: awshttp.NewBuildableClient().GetTransport()}
-
-// Connect returns a client of the server with that URL.
-func Connect(url string) *sqs.Client {
-	return sqs.New(sqs.Options{
-		BaseEndpoint: &url,
-		HTTPClient:   client,
-		Region:       cmp.Or(os.Getenv("AWS_REGION"), "us-east-1"),
-		Credentials: aws.CredentialsProviderFunc(func(context.Context) (aws.Credentials, error) {
-			return aws.Credentials{
-				AccessKeyID:     cmp.Or(os.Getenv("AWS_ACCESS_KEY_ID"), "test"),
-				SecretAccessKey: cmp.Or(os.Getenv("AWS_SECRET_ACCESS_KEY"), "test"),
-				SessionToken:    os.Getenv("AWS_SESSION_TOKEN"),
-			}, nil
-		}),
-	})
+func (s *Server) probe(ctx context.Context) error {
+	_, err := Connect(s.URL()).ListQueues(ctx, &sqs.ListQueuesInput{}, func(o *sqs.Options) { o.Retryer = aws.NopRetryer{} })
+	return err
 }

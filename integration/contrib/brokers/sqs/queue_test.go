@@ -22,7 +22,7 @@ import (
 
 type attributes = map[string]string
 
-// queue is a queue with another one for dead letters, on a server of this test's own.
+// queue is a source queue and its dead-letter queue.
 type queue struct {
 	t         *testing.T
 	server    *sqsserver.Server
@@ -33,7 +33,11 @@ type queue struct {
 // newQueue makes a queue with these attributes, and a short VisibilityTimeout unless they have one.
 func newQueue(t *testing.T, with attributes) *queue {
 	t.Helper()
-	server := sqsserver.Start(t)
+	return newQueueOn(t, sqsserver.Shared(t), with)
+}
+
+func newQueueOn(t *testing.T, server *sqsserver.Server, with attributes) *queue {
+	t.Helper()
 	q := &queue{t: t, server: server, client: sqsserver.Connect(server.URL())}
 	all := attributes{"VisibilityTimeout": "2", "ReceiveMessageWaitTimeSeconds": "1"}
 	for name, value := range with {
@@ -147,6 +151,7 @@ func (q *queue) consume(handle sqstx.Handler, cfg sqstx.Config) (stop func() err
 // left returns how many messages are not deleted.
 func (q *queue) left(url string) int {
 	q.t.Helper()
+	time.Sleep(50 * time.Millisecond) // tests poll this, and share a server that handles one request at a time
 	left, all := 0, q.attributes(url)
 	for _, state := range []string{"", "Delayed", "NotVisible"} {
 		n, err := strconv.Atoi(all["ApproximateNumberOfMessages"+state])

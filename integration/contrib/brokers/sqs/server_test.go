@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/txidem/txidem-go/integration/harness/await"
+	"github.com/txidem/txidem-go/integration/harness/sqsserver"
 )
 
 func (q *queue) hide(msg types.Message, seconds int32) {
@@ -29,14 +30,14 @@ func TestServer(t *testing.T) {
 	t.Parallel()
 	t.Run("visibility", func(t *testing.T) {
 		t.Parallel()
-		q := newQueue(t, nil)
+		q := newQueueOn(t, sqsserver.Start(t), nil)
 		q.redrive(3)
 		q.send("x")
 		msg, received := q.receive(q.url), time.Now()
 		require.Equal(t, "1", msg.Attributes[receiveCount])
 		q.hide(msg, 4)
 		q.server.Kill()
-		q.server.Restart()
+		q.server.Restart(t)
 		msg = q.receive(q.url)
 		require.GreaterOrEqual(t, time.Since(received), 4*time.Second, "longer than VisibilityTimeout")
 		require.Equal(t, "2", msg.Attributes[receiveCount])
