@@ -1,7 +1,7 @@
 package redistx
 
 import (
-	"crypto/sha1"
+	"crypto/sha1" //nolint:gosec // a checksum
 	"encoding/binary"
 	"fmt"
 
@@ -32,7 +32,7 @@ local fields = found and not reused and found[2] or nil
 // SHA-1 because scripts have no other hash.
 func digest(msg redis.XMessage) (sum uint32) {
 	for name, value := range msg.Values {
-		hash := sha1.Sum(fmt.Appendf(nil, "%d:%s%s", len(name), name, value))
+		hash := sha1.Sum(fmt.Appendf(nil, "%d:%s%s", len(name), name, value)) //nolint:gosec // a checksum
 		sum += binary.BigEndian.Uint32(hash[:])
 	}
 	return sum

@@ -19,7 +19,7 @@ func TestCheck(t *testing.T) {
 		want []string
 	}{
 		"append-only file": {args: []string{"--appendonly", "yes", "--save", ""}},
-		"snapshots":        {args: []string{"--save", "3600 1"}},
+		"snapshots":        {args: []string{"--save", "3600", "1"}},
 		"evicts any key": {
 			args: []string{"--maxmemory-policy", "allkeys-lru"}, want: []string{`maxmemory-policy is "allkeys-lru"`},
 		},
@@ -32,7 +32,7 @@ func TestCheck(t *testing.T) {
 			args: []string{"--maxmemory-policy", "allkeys-lru", "--rename-command", "CONFIG", ""}, want: []string{"allkeys-lru"},
 		},
 		"all of it": {
-			args: []string{"--save", "", "--maxmemory-policy", "allkeys-random", "--replicaof", "127.0.0.1 1"},
+			args: []string{"--save", "", "--maxmemory-policy", "allkeys-random", "--replicaof", "127.0.0.1", "1"},
 			want: []string{`maxmemory-policy is "allkeys-random"`, "the server is a replica", "neither appendonly nor save"},
 		},
 	} {

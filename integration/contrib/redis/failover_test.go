@@ -22,7 +22,7 @@ import (
 func startReplica(t *testing.T, of *redisserver.Server) *redisserver.Server {
 	t.Helper()
 	require.NoError(t, connect(t, of).ConfigSet(t.Context(), "repl-diskless-sync-delay", "0").Err())
-	r := redisserver.Start(t, "--replicaof", "127.0.0.1 "+strconv.Itoa(of.Port()))
+	r := redisserver.Start(t, "--replicaof", "127.0.0.1", strconv.Itoa(of.Port()))
 	require.NoError(t, connect(t, of).Set(t.Context(), "in step", 1, 0).Err())
 	client := connect(t, r)
 	await.Until(t, "the replica is in step", func() bool { return client.Exists(t.Context(), "in step").Val() == 1 })
