@@ -2,130 +2,113 @@ package sqstx
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
-	"strconv"
-	"strings"
+	"log/slog"
 	"time"
 
-	"github.com/aws/aws-sdk-go-v2/service/sqs"
-	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
+	"github.com/txidem/txidem-go/internal/consume"
+	"github.com/txidem/txidem-go/txidem"
 )
 
 const (
-	// minVisibility is the shortest VisibilityTimeout in which a busy worker is sure to be heard.
+	// minVisibility is the shortest VisibilityTimeout that can be extended in time.
 	minVisibility = 2 * time.Second
 
-	// defaultWait is how long a request waits for messages where the queue has no ReceiveMessageWaitTimeSeconds.
-	defaultWait = 5 * time.Second
+	// minRetention is how long a dead-letter queue must keep a letter, unless the source keeps messages for less.
+	minRetention = 24 * time.Hour
+
+	// checkTimeout bounds the start-up requests. The SDK has no timeout of its own.
+	checkTimeout = time.Minute
 )
 
-// settings are those of the queue that matter here.
-type settings struct {
-	arn         string
-	visibility  time.Duration
-	wait        time.Duration
-	deadLetter  string // the ARN in the redrive policy, "" without one
-	maxReceives int    // of the redrive policy, 0 without one
+// check reads the settings of the queues, and rejects those that would lose messages or defeat Config.
+func (c *consumer) check(ctx context.Context) (err error) {
+	if c.policy.Timeout >= maxInvisible {
+		problem := fmt.Sprintf("is %s: set less than 12h, after which SQS redelivers a message", c.policy.Timeout)
+		return &txidem.ConfigError{Field: "Timeout", Problem: problem}
+	}
+	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
+	defer cancel()
+	if c.source, err = readSettings(ctx, c.client, c.queue); err != nil {
+		return fmt.Errorf("sqstx: ask for the settings of queue %s: %w", c.queue, err)
+	}
+	c.policy.AckDeadline = c.source.visibility
+	if c.policy.GiveUpAfter == consume.Never && c.source.maxReceives > 0 {
+		c.policy.GiveUpAfter = c.source.maxReceives
+	}
+	if problem := c.sourceProblem(); problem != "" {
+		return fmt.Errorf("sqstx: queue %s has %s", c.queue, problem)
+	}
+	if c.deadLetter == "" {
+		return c.checkRedriveTarget(ctx)
+	}
+	return c.checkDeadLetter(ctx)
 }
 
-func (s settings) fifo() bool { return isFIFO(s.arn) }
-
-// isFIFO goes by the name, ARN or URL of a queue: SQS insists on the ending, and has no dot in other names.
-func isFIFO(queue string) bool { return strings.HasSuffix(queue, ".fifo") }
-
-func readSettings(ctx context.Context, client *sqs.Client, queue string) (settings, error) {
-	out, err := client.GetQueueAttributes(ctx, &sqs.GetQueueAttributesInput{
-		QueueUrl: &queue, AttributeNames: []types.QueueAttributeName{types.QueueAttributeNameAll},
-	})
-	if err != nil {
-		return settings{}, err
-	}
-	s := settings{
-		arn:        out.Attributes["QueueArn"],
-		visibility: seconds(out.Attributes["VisibilityTimeout"]),
-		wait:       seconds(out.Attributes["ReceiveMessageWaitTimeSeconds"]),
-	}
-	if s.wait == 0 {
-		s.wait = defaultWait
-	}
-	if policy := out.Attributes["RedrivePolicy"]; policy != "" {
-		err = s.readRedrivePolicy(policy)
-	}
-	return s, err
-}
-
-func seconds(text string) time.Duration {
-	n, _ := strconv.Atoi(text) // SQS sends whole numbers
-	return time.Duration(n) * time.Second
-}
-
-func (s *settings) readRedrivePolicy(text string) error {
-	var policy struct {
-		DeadLetterTargetArn string
-		MaxReceiveCount     json.Number // which may be quoted
-	}
-	if err := json.Unmarshal([]byte(text), &policy); err != nil {
-		return fmt.Errorf("its RedrivePolicy: %w", err)
-	}
-	s.deadLetter = policy.DeadLetterTargetArn
-	var err error
-	s.maxReceives, err = strconv.Atoi(policy.MaxReceiveCount.String())
-	return err
-}
-
-// prepare checks all that can be checked before the first message.
-func prepare(ctx context.Context, client *sqs.Client, queue string, cfg *Config) (*consumption, error) {
-	if cfg == nil {
-		cfg = &Config{}
-	}
-	if err := cfg.validate(); err != nil {
-		return nil, err
-	}
-	s, err := readSettings(ctx, client, queue)
-	if err != nil {
-		return nil, fmt.Errorf("sqstx: ask for the settings of queue %s: %w", queue, err)
-	}
-	c := &consumption{client: client, queue: queue, settings: s, cfg: cfg.resolve(s.maxReceives)}
-	if problem := c.problem(); problem != "" {
-		return nil, fmt.Errorf("sqstx: queue %s has %s", queue, problem)
-	}
-	return c, c.checkDeadLetter(ctx)
-}
-
-// problem says which setting would defeat Config, and what to do about it.
-func (c *consumption) problem() string {
-	switch {
-	case c.visibility < minVisibility:
-		return fmt.Sprintf("VisibilityTimeout %s, in which a live worker cannot be told from a dead one: set %s or more, 30s is "+
-			"usual", c.visibility, minVisibility)
-	case c.maxReceives > 0 && c.maxReceives < c.cfg.GiveUpAfter:
-		return fmt.Sprintf("maxReceiveCount %d in its redrive policy, which moves messages before GiveUpAfter (%d), without a "+
-			"reason: set as much or more", c.maxReceives, c.cfg.GiveUpAfter)
-	case c.cfg.DeadLetter == "" && c.deadLetter == "":
+func (c *consumer) sourceProblem() string {
+	switch s := c.source; {
+	case s.visibility < minVisibility:
+		return fmt.Sprintf("VisibilityTimeout %s, which is too short to extend: set %s or more; 30s is usual",
+			s.visibility, minVisibility)
+	case s.maxReceives > 0 && s.maxReceives < c.policy.GiveUpAfter:
+		return fmt.Sprintf("maxReceiveCount %d in its redrive policy, which moves messages without a reason: raise it to "+
+			"GiveUpAfter (%d) or more", s.maxReceives, c.policy.GiveUpAfter)
+	case c.deadLetter == "" && s.redriveTarget == "":
 		return "no redrive policy: give it one, or name a queue in Config.DeadLetter"
 	default:
 		return ""
 	}
 }
 
-// checkDeadLetter looks for the queue of dead letters. In the one that is consumed they would be delivered again.
-func (c *consumption) checkDeadLetter(ctx context.Context) error {
-	if c.cfg.DeadLetter == "" {
-		name := c.deadLetter[strings.LastIndex(c.deadLetter, ":")+1:] // of the same account and region
-		out, err := c.client.GetQueueUrl(ctx, &sqs.GetQueueUrlInput{QueueName: &name})
-		if err != nil {
-			return fmt.Errorf("sqstx: find the dead-letter queue %s of the redrive policy: %w", name, err)
-		}
-		c.cfg.DeadLetter = *out.QueueUrl
+// checkDeadLetter checks Config.DeadLetter, and the redrive policy's queue if that is another one.
+func (c *consumer) checkDeadLetter(ctx context.Context) error {
+	dead, err := readSettings(ctx, c.client, c.deadLetter)
+	if err != nil {
+		return fmt.Errorf("sqstx: ask for the settings of the DeadLetter queue %s: %w", c.deadLetter, err)
+	}
+	if err := checkDestination(c.source, dead); err != nil {
+		return err
+	}
+	if target := c.source.redriveTarget; target == "" || target == dead.arn {
 		return nil
 	}
-	s, err := readSettings(ctx, c.client, c.cfg.DeadLetter)
+	return c.checkRedriveTarget(ctx)
+}
+
+// checkRedriveTarget checks the redrive policy's queue as far as the role may, and makes it the default destination.
+func (c *consumer) checkRedriveTarget(ctx context.Context) error {
+	url, err := findQueue(ctx, c.client, c.source.redriveTarget)
+	if c.deadLetter == "" {
+		if err != nil {
+			return fmt.Errorf("sqstx: find the dead-letter queue %s of the redrive policy: %w", c.source.redriveTarget, err)
+		}
+		c.deadLetter = url
+	}
+	var dead settings
+	if err == nil {
+		dead, err = readSettings(ctx, c.client, url)
+	}
+	if err != nil {
+		c.policy.Log(ctx, slog.LevelWarn, "dead-letter queue of the redrive policy not checked", slog.Any("error", err))
+		return nil
+	}
+	return checkDestination(c.source, dead)
+}
+
+func checkDestination(source, dead settings) error {
+	retention := min(source.retention, minRetention)
+	if dead.arn == source.redriveTarget && !isFIFO(source.arn) {
+		retention = source.retention // a message keeps its age when SQS moves it, and could expire on arrival
+	}
 	switch {
-	case err != nil:
-		return fmt.Errorf("sqstx: ask for the settings of the DeadLetter queue %s: %w", c.cfg.DeadLetter, err)
-	case s.arn == c.arn:
-		return fmt.Errorf("sqstx: the DeadLetter queue %s is the one that is consumed: name another one", c.cfg.DeadLetter)
+	case dead.arn == source.arn:
+		return fmt.Errorf("sqstx: the dead-letter queue %s is the one that is consumed: name another one", dead.arn)
+	case dead.maxSize > 0 && dead.maxSize < source.maxSize:
+		return fmt.Errorf("sqstx: the dead-letter queue %s has MaximumMessageSize %d, and would refuse messages that the source "+
+			"accepts: set %d or more", dead.arn, dead.maxSize, source.maxSize)
+	case dead.retention > 0 && dead.retention < retention:
+		return fmt.Errorf("sqstx: the dead-letter queue %s has MessageRetentionPeriod %.0f, so dead letters could expire "+
+			"unseen: set %.0f or more", dead.arn, dead.retention.Seconds(), retention.Seconds())
 	default:
 		return nil
 	}

@@ -1,76 +1,53 @@
 package sqstx
 
 import (
-	"fmt"
+	"cmp"
 	"log/slog"
-	"math"
 	"time"
 
+	"github.com/txidem/txidem-go/internal/consume"
 	"github.com/txidem/txidem-go/txidem"
 )
 
-// DefaultTimeout bounds a delivery when [Config.Timeout] is zero.
-const DefaultTimeout = 5 * time.Minute
+// DefaultTimeout bounds an attempt when [Config.Timeout] is zero.
+const DefaultTimeout = consume.DefaultTimeout
 
-// maxInvisible is how long SQS keeps a message from others after it was received, however often it is asked to.
-const maxInvisible = 12 * time.Hour
-
-// Config says how messages are processed. Nothing is required for a queue with a redrive policy.
+// Config configures [Consume]. A queue with a redrive policy needs none of it.
 type Config struct {
-	// DeadLetter is the URL of the queue to which a message is sent that no redelivery helps, with the reason. It may be a
-	// FIFO queue. Default: the dead-letter queue of the redrive policy.
+	// DeadLetter is the URL of the standard or FIFO queue for messages that fail permanently. Default: the dead-letter queue
+	// of the redrive policy.
 	DeadLetter string
 
 	// Concurrency is how many handlers run at once. Each needs a connection of the Guard's pool. Default 1.
 	Concurrency int
 
-	// Timeout ends the context of a handler. It bounds all that a delivery does, the waits for a connection and for a copy in
-	// flight too, and frees the message of a handler that hangs: it comes again after the queue's VisibilityTimeout. Give it
-	// what the handler needs and half a minute for the rest: where it ends before the Guard's InFlightWait, a copy in flight
-	// counts as a failure. And less than the 12 hours for which SQS lets one have a message. Default 5 minutes
-	// ([DefaultTimeout]).
+	// Timeout bounds one attempt, including the waits for a connection and for a concurrent duplicate, so it should exceed
+	// the Guard's InFlightWait. If a handler outlives it, SQS redelivers the message after the VisibilityTimeout. It must be
+	// less than 12 hours. Default 5 minutes ([DefaultTimeout]).
 	Timeout time.Duration
 
-	// GiveUpAfter is after how many deliveries a message that goes on to fail is parked. SQS counts the deliveries, those too
-	// that were given back when a consumer ended, or were lost on their way; so leave some to spare. Default: the
-	// maxReceiveCount of the redrive policy, and without one never.
+	// GiveUpAfter is the delivery at which a failing message is dead-lettered. SQS also counts deliveries that were lost or
+	// released at shutdown, so leave a margin. Default: the maxReceiveCount of the redrive policy, or no limit without one.
 	GiveUpAfter int
 
-	// Logger is told of each delivery that ends in neither a deletion nor a copy in flight. Default slog.Default().
+	// Logger receives failures, dead letters, pauses and errors from SQS. Default slog.Default().
 	Logger *slog.Logger
+
+	// Backoff sets the delay before a retry. SQS delays by whole seconds, and for 12 hours at most. Default: from 1 second to
+	// 1 minute.
+	Backoff txidem.Backoff
+
+	// Health receives the consumer's state, for a readiness probe. Optional.
+	Health *txidem.Health
+
+	// Observer receives pauses, retries and dead letters, for metrics. Optional.
+	Observer txidem.ConsumerObserver
 }
 
-// resolve fills in the defaults. maxReceives is the redrive policy's, 0 for none.
-func (c Config) resolve(maxReceives int) Config {
-	if c.Concurrency == 0 {
-		c.Concurrency = 1
-	}
-	if c.Timeout == 0 {
-		c.Timeout = DefaultTimeout
-	}
-	if c.GiveUpAfter == 0 {
-		c.GiveUpAfter = maxReceives
-	}
-	if c.GiveUpAfter == 0 {
-		c.GiveUpAfter = math.MaxInt
-	}
-	if c.Logger == nil {
-		c.Logger = slog.Default()
-	}
-	return c
-}
-
-// validate returns the first thing that is wrong, as a *txidem.ConfigError.
-func (c Config) validate() error {
-	switch {
-	case c.Concurrency < 0:
-		return &txidem.ConfigError{Field: "Concurrency", Problem: "is negative"}
-	case c.Timeout < 0 || c.Timeout >= maxInvisible:
-		return &txidem.ConfigError{Field: "Timeout", Problem: fmt.Sprintf("is %s: SQS gives a message to somebody else after 12h",
-			c.Timeout)}
-	case c.GiveUpAfter < 0:
-		return &txidem.ConfigError{Field: "GiveUpAfter", Problem: "is negative"}
-	default:
-		return nil
+func (c *Config) policy(queue string) consume.Config {
+	return consume.Config{
+		Package: "sqstx", Info: txidem.ConsumerInfo{Broker: "sqs", Source: queue},
+		Concurrency: c.Concurrency, Timeout: c.Timeout, GiveUpAfter: c.GiveUpAfter, Backoff: c.Backoff,
+		Logger: cmp.Or(c.Logger, slog.Default()).With("queue", queue), Health: c.Health, Observer: c.Observer,
 	}
 }

@@ -1,88 +1,84 @@
 package sqstx
 
 import (
+	"cmp"
 	"context"
-	"encoding/json"
-	"fmt"
+	"sync"
 
-	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
 
-	"github.com/txidem/txidem-go/txidem"
+	"github.com/txidem/txidem-go/internal/consume"
 )
 
-// Handler processes a message. txidem.Wrap, WrapPipeline, WrapLease and the others return one for messages of type
-// types.Message, and [JSON] makes one for a type of yours. It leaves the deletion to [Consume]; nil means that the message
-// is done with.
+// Handler processes a message, which it may modify. If it returns nil, [Consume] deletes the message. txidem.Wrap and its
+// variants return a Handler for types.Message, and [JSON] adapts a handler for your own type.
 type Handler func(context.Context, types.Message) error
 
-// JSON makes a Handler from one for messages of a type of yours, whose bodies are JSON. A body that is not is parked. It
-// panics when handle is nil.
-func JSON[M any](handle func(context.Context, M) error) Handler {
-	if handle == nil {
-		panic("sqstx: JSON needs a handler")
-	}
-	return func(ctx context.Context, msg types.Message) error {
-		var m M
-		if err := json.Unmarshal([]byte(aws.ToString(msg.Body)), &m); err != nil {
-			return txidem.Permanent(fmt.Errorf("sqstx: read the body as JSON: %w", err))
-		}
-		return handle(ctx, m)
-	}
-}
-
-// Consume has the queue's messages processed until ctx ends, and tells SQS what became of each; the package's documentation
-// has the table. queue is its URL. It first checks cfg, the settings of the queue, and that there is one for dead letters,
-// and returns an error that says what to change. cfg may be nil.
+// Consume processes the messages of the queue with the given URL until ctx ends. It first checks cfg, which may be nil, and
+// the settings of the queue and its dead-letter queue. It also returns an error if the queue is deleted, its KMS key is
+// unusable, or SQS denies receiving or deleting. Other failures to receive are logged and retried.
 //
-// When ctx ends it asks for no more messages, lets the handlers that are at work finish, gives back what else it holds, and
-// returns nil. That takes as long as a request for messages waits: the queue's ReceiveMessageWaitTimeSeconds, or 5 seconds
-// where it is 0. Kill the process if that is too long: nothing is lost by it. It returns an error when the queue was
-// deleted. It may be called several times for one queue, in one process or in many. It panics when handle is nil.
+// When ctx ends, Consume waits for running handlers and long polls, releases the other messages, and returns nil. A long poll
+// takes the queue's ReceiveMessageWaitTimeSeconds, or 5 seconds if that is 0. Killing the process instead loses nothing.
+//
+// Any number of calls and processes may share a queue. Consume panics if handle is nil.
 func Consume(ctx context.Context, client *sqs.Client, queue string, handle Handler, cfg *Config) error {
 	if handle == nil {
 		panic("sqstx: Consume needs a handler")
 	}
-	c, err := prepare(ctx, client, queue, cfg)
+	cfg = cmp.Or(cfg, &Config{})
+	policy, err := consume.New(cfg.policy(queue))
 	if err != nil {
 		return err
 	}
-	c.handle = handle
-	return c.work(ctx)
+	c := &consumer{policy: policy, client: client, queue: queue, deadLetter: cfg.DeadLetter, handle: handle}
+	return policy.Run(ctx, c.check, c.run)
 }
 
-// consumption is one call of Consume.
-type consumption struct {
-	settings
-	client *sqs.Client
-	queue  string // its URL
-	handle Handler
-	cfg    Config // with its defaults
+// consumer is one call of Consume.
+type consumer struct {
+	policy            *consume.Consumer
+	client            *sqs.Client
+	queue, deadLetter string // URLs
+	source            settings
+	handle            Handler
 }
 
-// maxBatch is the most messages that a request to SQS can have.
+// run divides the handlers into lanes. It returns when every message is deleted or released.
+func (c *consumer) run(ctx context.Context) (err error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	var first sync.Once
+	fail := func(cause error) {
+		first.Do(func() { err = cause })
+		cancel()
+	}
+	var lanes []*lane
+	var receiving, deleting sync.WaitGroup
+	for left := c.policy.Concurrency; left > 0; left -= c.batchSize() {
+		l := newLane(c, min(left, c.batchSize()), fail)
+		lanes = append(lanes, l)
+		receiving.Go(func() { l.receive(ctx) })
+		deleting.Go(func() { l.deleteAcked(ctx) })
+	}
+	receiving.Wait()
+	c.policy.Wait()
+	for _, l := range lanes {
+		close(l.acked)
+	}
+	deleting.Wait()
+	return err
+}
+
+// maxBatch is the most messages in one request to SQS.
 const maxBatch = 10
 
-// work divides the handlers into lanes, and returns when all of them have ended.
-//
-// Those of a FIFO queue have one handler each, and so receive one message at a time. In a larger batch SQS has messages of
-// the same group: when one fails, those behind it go back with it, and are counted as received though nobody has tried them.
-func (c *consumption) work(ctx context.Context) error {
-	size := maxBatch
-	if c.fifo() {
-		size = 1
+// batchSize is 1 for a FIFO queue. A larger batch can have several messages of a group, and when one fails, those behind it
+// would be released untried with a higher receive count.
+func (c *consumer) batchSize() int {
+	if isFIFO(c.source.arn) {
+		return 1
 	}
-	lanes, ended := 0, make(chan error)
-	for left := c.cfg.Concurrency; left > 0; left -= size {
-		lanes++
-		go func() { ended <- newLane(c, min(left, size)).work(ctx) }()
-	}
-	var err error
-	for range lanes {
-		if e := <-ended; e != nil {
-			err = e // the same for all of them: the queue is gone
-		}
-	}
-	return err
+	return maxBatch
 }

@@ -1,77 +1,93 @@
 package sqstx
 
 import (
+	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"log/slog"
 	"maps"
-	"strings"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
-	"github.com/aws/smithy-go"
+
+	"github.com/txidem/txidem-go/internal/consume"
 )
 
-// The message attributes of a dead letter, beside those that the message had. SQS allows ten in all, so there are only two.
+// Message attributes that are added to a dead letter, as far as the limits on their number and on its size allow.
 const (
-	AttributeError = "Txidem-Error" // why it was parked
-	AttributeQueue = "Txidem-Queue" // the ARN of the queue that it comes from
+	AttributeError = "Txidem-Error" // the reason
+	AttributeQueue = "Txidem-Queue" // the ARN of the source queue
 )
 
-// maxReason is as much of a reason as is sent: SQS counts it to the size of the message.
-const maxReason = 1000
+const maxAttributes = 10
 
-// park sends the message to the queue of dead letters, and only then has it deleted. A worker that ends between the two has
-// it delivered and parked again. When it cannot be sent it is redelivered, until the redrive policy, if any, moves it.
-func (d *delivery) park(ctx context.Context, cause error) {
-	sending, cancel := context.WithTimeout(context.WithoutCancel(ctx), answerLimit)
-	defer cancel()
-	var err error
-	d.hold(sending, func() { err = d.send(sending, cause) })
-	if err != nil {
-		reason := cause.Error() // as text: it may be permanent, and this is not
-		d.redeliver(ctx, fmt.Errorf("sqstx: send the dead letter for %q: %w", reason, err))
-		return
+// DeadLetter sends the message to the dead-letter queue. If SQS will keep refusing it, the redrive policy takes over.
+func (m *message) DeadLetter(ctx context.Context, reason string) error {
+	err := m.send(ctx, reason)
+	remedy := remedyFor(err, "SendMessage")
+	if isInvalidParameter(err) {
+		remedy = "check the MaximumMessageSize of the dead-letter queue"
 	}
-	d.log(ctx, slog.LevelError, "message parked", cause, slog.String("deadLetter", d.cfg.DeadLetter))
-	d.done <- d.msg
+	switch {
+	case remedy == "":
+		return err
+	case m.source.maxReceives > 0 && !m.endedTx:
+		return fmt.Errorf("%w for its redrive policy: %w; %s", consume.ErrLost, err, remedy)
+	default:
+		return fmt.Errorf("%w; %s", err, remedy)
+	}
 }
 
-// send does without the reason if SQS refuses the letter: it may be too long with it, or have too many attributes.
-func (d *delivery) send(ctx context.Context, cause error) error {
-	letter := d.letter()
-	letter.MessageAttributes = d.withReason(cause)
-	_, err := d.client.SendMessage(ctx, letter)
-	var refusal smithy.APIError
-	if errors.As(err, &refusal) {
-		letter.MessageAttributes = d.msg.MessageAttributes
-		_, err = d.client.SendMessage(ctx, letter)
-	}
-	return err
-}
-
-// letter is the message as it was. A FIFO queue drops the second letter of a message, if it comes within five minutes.
-func (d *delivery) letter() *sqs.SendMessageInput {
-	letter := &sqs.SendMessageInput{QueueUrl: &d.cfg.DeadLetter, MessageBody: d.msg.Body}
-	if isFIFO(d.cfg.DeadLetter) {
-		group, ok := d.msg.Attributes[string(types.MessageSystemAttributeNameMessageGroupId)]
-		if !ok {
-			group = aws.ToString(d.msg.MessageId)
+// send removes the added attributes, last first, until SQS accepts the letter. The producer's are never removed.
+func (m *message) send(ctx context.Context, reason string) error {
+	letter := m.letter()
+	added := m.annotate(letter.MessageAttributes, reason)
+	for kept := len(added); ; kept-- {
+		if kept == 0 || len(letter.MessageAttributes) <= maxAttributes {
+			_, err := m.client.SendMessage(ctx, letter)
+			if err == nil && kept < len(added) {
+				m.policy.Log(ctx, slog.LevelWarn, "dead letter has no room for some attributes",
+					m.idAttr(), slog.Any("omitted", added[kept:]))
+			}
+			if kept == 0 || !isInvalidParameter(err) {
+				return err
+			}
 		}
-		letter.MessageGroupId, letter.MessageDeduplicationId = &group, d.msg.MessageId
+		delete(letter.MessageAttributes, added[kept-1])
+	}
+}
+
+// annotate adds this package's attributes and returns their names. The origin of a former dead letter stays as it is.
+func (m *message) annotate(attributes map[string]types.MessageAttributeValue, reason string) []string {
+	attributes[AttributeError], attributes[AttributeQueue] = text(reason), text(m.source.arn)
+	if _, ok := decodeOrigin(m.raw); ok {
+		return []string{AttributeError, AttributeQueue}
+	}
+	attributes[attributeOrigin] = text(encodeOrigin(m.raw))
+	return []string{AttributeError, AttributeQueue, attributeOrigin}
+}
+
+// letter returns the request that sends the message unchanged.
+func (m *message) letter() *sqs.SendMessageInput {
+	letter := &sqs.SendMessageInput{
+		QueueUrl: &m.deadLetter, MessageBody: m.raw.Body, MessageAttributes: map[string]types.MessageAttributeValue{},
+	}
+	maps.Copy(letter.MessageAttributes, m.raw.MessageAttributes)
+	if group, ok := m.raw.Attributes[groupID]; ok {
+		letter.MessageGroupId = &group // on a standard queue, the tenant for fair queuing
+	}
+	if trace, ok := m.raw.Attributes[traceHeader]; ok {
+		letter.MessageSystemAttributes = map[string]types.MessageSystemAttributeValue{
+			traceHeader: {DataType: aws.String("String"), StringValue: &trace},
+		}
+	}
+	if isFIFO(m.deadLetter) {
+		// With the producer's deduplication id, SQS would drop a letter that was sent back and failed within five minutes.
+		letter.MessageDeduplicationId = m.raw.MessageId
+		letter.MessageGroupId = cmp.Or(letter.MessageGroupId, m.raw.MessageId)
 	}
 	return letter
-}
-
-func (d *delivery) withReason(cause error) map[string]types.MessageAttributeValue {
-	reason, _, _ := strings.Cut(cause.Error(), "\n")
-	attributes := map[string]types.MessageAttributeValue{}
-	maps.Copy(attributes, d.msg.MessageAttributes) // with an older reason, if it was a dead letter before
-	attributes[AttributeError] = text(reason[:min(len(reason), maxReason)])
-	attributes[AttributeQueue] = text(d.arn)
-	return attributes
 }
 
 func text(value string) types.MessageAttributeValue {

@@ -2,124 +2,88 @@ package sqstx
 
 import (
 	"context"
-	"errors"
+	"crypto/rand"
 	"fmt"
 	"sync"
 	"time"
 
+	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
+
+	"github.com/txidem/txidem-go/internal/consume"
 )
 
-// answerLimit bounds the wait for an answer of SQS, the client's own attempts included.
-const answerLimit = 10 * time.Second
-
-// lane receives messages for a few handlers, and deletes them, with one request for several.
+// lane receives and deletes messages for as many handlers as one request can serve.
 type lane struct {
-	*consumption
-	places chan struct{}      // one for each handler that may run now
-	done   chan types.Message // to be deleted
-	atWork sync.WaitGroup
+	*consumer
+	busy  chan struct{} // one element per message that is requested or in its first attempt
+	acked chan *string  // receipt handles to delete
+	fail  func(error)   // stops every lane, and makes Consume return the error
 }
 
-func newLane(c *consumption, handlers int) *lane {
-	l := &lane{consumption: c, places: make(chan struct{}, handlers), done: make(chan types.Message, handlers)}
-	for range handlers {
-		l.places <- struct{}{}
-	}
-	return l
+func newLane(c *consumer, handlers int, fail func(error)) *lane {
+	return &lane{consumer: c, busy: make(chan struct{}, handlers), acked: make(chan *string, handlers), fail: fail}
 }
 
-// work returns when ctx has ended and all messages are settled, or the queue is gone.
-func (l *lane) work(ctx context.Context) error {
-	var deleting sync.WaitGroup
-	deleting.Go(func() { l.deleteDone(ctx) })
-	err := l.receive(ctx)
-	l.atWork.Wait()
-	close(l.done)
-	deleting.Wait()
-	return err
-}
-
-// receive asks for as many messages as handlers are free: others would wait here while somebody else could have them.
-func (l *lane) receive(ctx context.Context) error {
-	for {
-		free := l.reserve(ctx)
-		if free == 0 {
-			return nil
+// receive requests one message per idle handler, which leaves the rest to other consumers. It returns after ctx has ended.
+func (l *lane) receive(ctx context.Context) {
+	var processing sync.WaitGroup
+	defer processing.Wait()
+	for idle := l.reserve(ctx); l.policy.Admit(ctx); idle = l.reserve(ctx) {
+		messages, err := l.request(ctx, idle)
+		if remedy := remedyFor(err, "ReceiveMessage"); remedy != "" {
+			l.fail(fmt.Errorf("sqstx: receive messages from %s: %w; %s", l.queue, err, remedy))
+			return
 		}
-		messages, err := l.request(ctx, free)
-		for range free - len(messages) {
-			l.places <- struct{}{}
+		l.policy.Fetched(ctx, err)
+		for range idle - len(messages) {
+			<-l.busy
 		}
-		for _, msg := range messages {
-			l.atWork.Go(func() { newDelivery(l, msg).process(ctx) })
-		}
-		var gone *types.QueueDoesNotExist
-		if errors.As(err, &gone) {
-			return fmt.Errorf("sqstx: receive messages from %s: %w", l.queue, err)
-		} else if err != nil {
-			l.cfg.Logger.WarnContext(ctx, "sqstx: no messages to be had, trying again", "queue", l.queue, "error", err)
-			pause(ctx, time.Second)
+		for _, raw := range messages {
+			m := &message{lane: l, raw: raw, received: time.Now()}
+			processing.Go(func() {
+				l.policy.Process(ctx, m.receipt(), m)
+				<-l.busy
+			})
 		}
 	}
 }
 
-// reserve waits for a place, takes all that are free, and returns how many. It returns 0 when ctx has ended.
+// reserve waits for an idle handler or the end of ctx, marks all idle handlers busy, and returns their number.
 func (l *lane) reserve(ctx context.Context) int {
-	if !l.enter(ctx) {
+	select {
+	case l.busy <- struct{}{}:
+	case <-ctx.Done():
 		return 0
 	}
 	for n := 1; ; n++ {
 		select {
-		case <-l.places:
+		case l.busy <- struct{}{}:
 		default:
 			return n
 		}
 	}
 }
 
-// enter waits for a place and takes it. It reports false when ctx has ended.
-func (l *lane) enter(ctx context.Context) bool {
-	if ctx.Err() != nil {
-		return false
-	}
-	select {
-	case <-l.places:
-		return true
-	case <-ctx.Done():
-		return false
-	}
-}
-
-// request outlasts ctx: SQS would go on to give messages to a request whose sender has gone, and have them invisible.
+// request outlives ctx, because SQS would still assign messages to an abandoned long poll.
 func (l *lane) request(ctx context.Context, n int) ([]types.Message, error) {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), l.wait+answerLimit)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), l.source.wait+consume.BrokerTimeout)
 	defer cancel()
-	out, err := l.client.ReceiveMessage(ctx, &sqs.ReceiveMessageInput{
+	in := &sqs.ReceiveMessageInput{
 		QueueUrl:                    &l.queue,
 		MaxNumberOfMessages:         int32(n), //nolint:gosec // 10 at most
-		WaitTimeSeconds:             wholeSeconds(l.wait),
+		WaitTimeSeconds:             wholeSeconds(l.source.wait),
+		VisibilityTimeout:           wholeSeconds(l.source.visibility), // extensions rely on it, even if the queue's changes
 		MessageAttributeNames:       []string{"All"},
 		MessageSystemAttributeNames: []types.MessageSystemAttributeName{types.MessageSystemAttributeNameAll},
-	})
+	}
+	if isFIFO(l.source.arn) {
+		in.ReceiveRequestAttemptId = aws.String(rand.Text()) // if the response is lost, the SDK's retry gets the same message
+	}
+	out, err := l.client.ReceiveMessage(ctx, in)
 	if err != nil {
 		return nil, err
 	}
 	return out.Messages, nil
-}
-
-// wholeSeconds rounds up: SQS knows nothing shorter.
-func wholeSeconds(d time.Duration) int32 {
-	return int32((d + time.Second - 1) / time.Second) //nolint:gosec // 12 hours at most
-}
-
-// pause waits, and reports false when ctx has ended.
-func pause(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-ctx.Done():
-		return false
-	case <-time.After(d):
-		return true
-	}
 }

@@ -29,6 +29,31 @@ func TestSettingsAreChecked(t *testing.T) {
 	consume("GiveUpAfter", q.url, &sqstx.Config{GiveUpAfter: -1})
 	q.redrive(3)
 	consume("maxReceiveCount 3", q.url, &sqstx.Config{GiveUpAfter: 4})
-	q.set("VisibilityTimeout", "1")
+	q.set(q.url, "VisibilityTimeout", "1")
 	consume("VisibilityTimeout 1s", q.url, nil)
+}
+
+func TestLossyDeadLetterQueueIsRejected(t *testing.T) {
+	t.Parallel()
+	for setting, value := range (attributes{"MaximumMessageSize": "262144", "MessageRetentionPeriod": "60"}) {
+		t.Run(setting, func(t *testing.T) {
+			t.Parallel()
+			q := newQueue(t, nil)
+			q.set(q.dead, setting, value)
+			require.ErrorContains(t, q.failure(sqstx.Config{DeadLetter: q.dead}), setting+" "+value)
+			q.redrive(5)
+			require.ErrorContains(t, q.failure(sqstx.Config{}), setting+" "+value)
+			require.ErrorContains(t, q.failure(sqstx.Config{DeadLetter: q.create("other", nil)}), setting+" "+value)
+		})
+	}
+}
+
+func TestRedriveTargetMustOutlastTheSource(t *testing.T) {
+	t.Parallel()
+	q := newQueue(t, attributes{"MessageRetentionPeriod": "1209600"})
+	q.send("x")
+	q.consume(refuse, sqstx.Config{})
+	require.Equal(t, "x", *q.receive(q.dead).Body, "four days are enough for letters that are sent")
+	q.redrive(5)
+	require.ErrorContains(t, q.failure(sqstx.Config{}), "set 1209600 or more")
 }

@@ -1,2 +1,2 @@
-// Package test has the tests of contrib/sqs alone, against a server that speaks SQS.
+// Package test tests contrib/sqs on moto.
 package test

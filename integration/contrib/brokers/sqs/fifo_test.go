@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
@@ -30,6 +31,7 @@ func TestGroups(t *testing.T) {
 	) {
 		if receive, ok := in.Parameters.(*sqs.ReceiveMessageInput); ok {
 			assert.LessOrEqual(t, receive.MaxNumberOfMessages, int32(1), "SQS would return several of a group")
+			assert.NotEmpty(t, receive.ReceiveRequestAttemptId)
 		}
 		return next.HandleInitialize(ctx, in)
 	})
@@ -70,4 +72,29 @@ func TestGroups(t *testing.T) {
 	letter := q.receive(q.dead)
 	require.Equal(t, "refused:1", *letter.Body)
 	require.Equal(t, "refused", letter.Attributes[groupID])
+}
+
+// The pause outlasts the visibility timeout, and each message has only one delivery.
+func TestOrderSurvivesPause(t *testing.T) {
+	t.Parallel()
+	q := newQueue(t, attributes{"FifoQueue": "true", "VisibilityTimeout": "3"})
+	q.redrive(1)
+	q.send("a:1", "a:2", "a:3")
+	var extensions atomic.Int32
+	before(q, func(context.Context, *sqs.ChangeMessageVisibilityInput) error {
+		extensions.Add(1)
+		return nil
+	})
+	var done []string
+	stop := q.consume(func(_ context.Context, msg types.Message) error {
+		if *msg.Body == "a:2" && extensions.Load() <= 4 {
+			return errDown
+		}
+		done = append(done, *msg.Body)
+		return nil
+	}, sqstx.Config{Backoff: quick})
+	q.settled()
+	require.NoError(t, stop())
+	require.Equal(t, []string{"a:1", "a:2", "a:3"}, done)
+	require.Zero(t, q.left(q.dead))
 }

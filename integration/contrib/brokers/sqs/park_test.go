@@ -3,7 +3,7 @@ package test
 import (
 	"context"
 	"errors"
-	"runtime"
+	"strconv"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	sqstx "github.com/txidem/txidem-go/contrib/sqs"
+	"github.com/txidem/txidem-go/integration/harness/await"
 	"github.com/txidem/txidem-go/txidem"
 )
 
@@ -82,38 +83,74 @@ func TestGiveUp(t *testing.T) {
 	}
 }
 
-// A message whose worker ends each time is parked without another call.
+// A message that was never settled in its last delivery is dead-lettered without another attempt.
 func TestGiveUpOnWhatEndsWorkers(t *testing.T) {
 	t.Parallel()
 	q := newQueue(t, nil)
 	q.send("x")
-	q.receive(q.url) // and never an answer
-	var calls atomic.Int32
+	q.hide(q.receive(q.url), 0)
+	q.hide(q.receive(q.url), 0)
 	q.consume(func(context.Context, types.Message) error {
-		calls.Add(1)
-		runtime.Goexit()
+		t.Error("the handler was called")
 		return nil
 	}, sqstx.Config{GiveUpAfter: 2})
 	q.settled()
-	require.Contains(t, *q.receive(q.dead).MessageAttributes[sqstx.AttributeError].StringValue, "never answered")
-	require.EqualValues(t, 1, calls.Load())
+	require.Contains(t, reason(q.receive(q.dead)), "without an ack")
 }
 
-// While dead letters cannot be sent the message is redelivered, and not lost.
+// While the dead-letter queue is missing, the message is kept and the rest of the queue is processed.
 func TestDeadLetterQueueIsAway(t *testing.T) {
 	t.Parallel()
 	q := newQueue(t, nil)
-	var calls atomic.Int32
-	q.consume(func(ctx context.Context, msg types.Message) error {
-		if calls.Add(1) == 1 {
-			_, err := q.client.DeleteQueue(t.Context(), &sqs.DeleteQueueInput{QueueUrl: &q.dead})
-			require.NoError(t, err)
-		} else if calls.Load() == 3 {
-			return nil
-		}
-		return refuse(ctx, msg)
-	}, sqstx.Config{})
-	q.send("x")
+	q.consume(refuseBad, sqstx.Config{Backoff: quick})
+	q.send("good")
 	q.settled()
-	require.EqualValues(t, 3, calls.Load())
+	q.drop(q.dead)
+	q.send("bad", "good")
+	await.Until(t, "the good message", func() bool { return q.left(q.url) == 1 })
+	q.awaitLog("NonExistentQueue")
+	q.createLike(q.dead)
+	q.settled()
+	require.Equal(t, "bad", *q.receive(q.dead).Body)
+}
+
+func TestAttributeLimits(t *testing.T) {
+	t.Parallel()
+	for name, tc := range map[string]struct {
+		attributes, size int
+		added            []string
+	}{
+		"seven":               {7, 1, []string{sqstx.AttributeError, sqstx.AttributeQueue, origin}},
+		"eight":               {8, 1, []string{sqstx.AttributeError, sqstx.AttributeQueue}},
+		"nine":                {9, 1, []string{sqstx.AttributeError}},
+		"ten":                 {10, 1, nil},
+		"near the size limit": {1, 1<<20 - 60, []string{sqstx.AttributeError}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			q := newQueue(t, nil)
+			own := messageAttributes{}
+			for i := range tc.attributes {
+				own["a"+strconv.Itoa(i)] = text("x")
+			}
+			q.sendInput(&sqs.SendMessageInput{MessageBody: aws.String(strings.Repeat("x", tc.size)), MessageAttributes: own})
+			q.consume(refuse, sqstx.Config{})
+			letter := q.receive(q.dead)
+			require.Len(t, *letter.Body, tc.size)
+			for _, name := range tc.added {
+				require.Contains(t, letter.MessageAttributes, name)
+				delete(letter.MessageAttributes, name)
+			}
+			require.Equal(t, own, letter.MessageAttributes)
+		})
+	}
+}
+
+func TestThrottledDeadLetterKeepsItsReason(t *testing.T) {
+	t.Parallel()
+	q := newQueue(t, nil)
+	failOnce[sqs.SendMessageInput](q, &types.RequestThrottled{})
+	q.send("x")
+	q.consume(refuse, sqstx.Config{Backoff: quick})
+	require.Equal(t, "no such account", reason(q.receive(q.dead)))
 }

@@ -2,6 +2,7 @@ package test
 
 import (
 	"context"
+	"crypto/rand"
 	"fmt"
 	"log/slog"
 	"strconv"
@@ -9,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
 	"github.com/aws/smithy-go/middleware"
@@ -26,7 +28,9 @@ type attributes = map[string]string
 type queue struct {
 	t         *testing.T
 	server    *sqsserver.Server
-	client    *sqs.Client
+	client    *sqs.Client // the test's
+	adapter   *sqs.Client // the consumer's
+	logs      logs
 	url, dead string
 }
 
@@ -39,6 +43,7 @@ func newQueue(t *testing.T, with attributes) *queue {
 func newQueueOn(t *testing.T, server *sqsserver.Server, with attributes) *queue {
 	t.Helper()
 	q := &queue{t: t, server: server, client: sqsserver.Connect(server.URL())}
+	q.adapter = q.client
 	all := attributes{"VisibilityTimeout": "2", "ReceiveMessageWaitTimeSeconds": "1"}
 	for name, value := range with {
 		all[name] = value
@@ -50,7 +55,7 @@ func newQueueOn(t *testing.T, server *sqsserver.Server, with attributes) *queue 
 
 func (q *queue) create(name string, with attributes) string {
 	q.t.Helper()
-	name = fmt.Sprintf("txidem-%s-%d", name, time.Now().UnixNano())
+	name = fmt.Sprintf("txidem-%s-%s", name, rand.Text())
 	if with["FifoQueue"] == "true" {
 		name += ".fifo"
 	} else {
@@ -64,14 +69,14 @@ func (q *queue) create(name string, with attributes) string {
 	return *out.QueueUrl
 }
 
-// intercept has f see every request, and what becomes of it.
+// intercept wraps every request of the consumer in f.
 func (q *queue) intercept(
 	f func(context.Context, middleware.InitializeInput, middleware.InitializeHandler) (
 		middleware.InitializeOutput, middleware.Metadata, error),
 ) {
-	q.client = sqs.New(q.client.Options(), func(o *sqs.Options) {
+	q.adapter = sqs.New(q.adapter.Options(), func(o *sqs.Options) {
 		o.APIOptions = append(o.APIOptions, func(stack *middleware.Stack) error {
-			return stack.Initialize.Add(middleware.InitializeMiddlewareFunc("test", f), middleware.Before)
+			return stack.Initialize.Add(middleware.InitializeMiddlewareFunc(rand.Text(), f), middleware.Before)
 		})
 	})
 }
@@ -80,13 +85,13 @@ func (q *queue) intercept(
 func (q *queue) redrive(maxReceiveCount int) {
 	q.t.Helper()
 	policy := fmt.Sprintf(`{"deadLetterTargetArn":%q,"maxReceiveCount":%d}`, q.attributes(q.dead)["QueueArn"], maxReceiveCount)
-	q.set("RedrivePolicy", policy)
+	q.set(q.url, "RedrivePolicy", policy)
 }
 
-func (q *queue) set(name, value string) {
+func (q *queue) set(url, name, value string) {
 	q.t.Helper()
 	_, err := q.client.SetQueueAttributes(q.t.Context(), &sqs.SetQueueAttributesInput{
-		QueueUrl: &q.url, Attributes: attributes{name: value},
+		QueueUrl: &url, Attributes: attributes{name: value},
 	})
 	require.NoError(q.t, err)
 }
@@ -142,9 +147,10 @@ func (q *queue) consume(handle sqstx.Handler, cfg sqstx.Config) (stop func() err
 	if cfg.DeadLetter == "" && q.attributes(q.url)["RedrivePolicy"] == "" {
 		cfg.DeadLetter = q.dead
 	}
-	cfg.Logger = slog.New(slog.DiscardHandler)
+	cfg.Logger = slog.New(slog.NewTextHandler(&q.logs, nil))
+	client, url := q.adapter, q.url
 	return background.Run(q.t, func(ctx context.Context) error {
-		return sqstx.Consume(ctx, q.client, q.url, handle, &cfg)
+		return sqstx.Consume(ctx, client, url, handle, &cfg)
 	})
 }
 
@@ -164,4 +170,28 @@ func (q *queue) left(url string) int {
 func (q *queue) settled() {
 	q.t.Helper()
 	await.Until(q.t, "an empty queue", func() bool { return q.left(q.url) == 0 })
+}
+
+func (q *queue) drop(url string) {
+	q.t.Helper()
+	_, err := q.client.DeleteQueue(q.t.Context(), &sqs.DeleteQueueInput{QueueUrl: &url})
+	require.NoError(q.t, err)
+}
+
+// createLike creates a standard queue with the name in url, and returns its URL.
+func (q *queue) createLike(url string) string {
+	q.t.Helper()
+	out, err := q.client.CreateQueue(q.t.Context(), &sqs.CreateQueueInput{QueueName: aws.String(url[strings.LastIndex(url, "/")+1:])})
+	require.NoError(q.t, err)
+	return *out.QueueUrl
+}
+
+func (q *queue) arn(url string) string { return q.attributes(url)["QueueArn"] }
+
+// failure returns the error with which Consume stops by itself.
+func (q *queue) failure(cfg sqstx.Config) error {
+	ctx, cancel := context.WithTimeout(q.t.Context(), await.Limit)
+	defer cancel()
+	cfg.Logger = slog.New(slog.DiscardHandler)
+	return sqstx.Consume(ctx, q.adapter, q.url, refuseBad, &cfg)
 }
