@@ -83,8 +83,12 @@ func TestEnvelopesAreUnwrapped(t *testing.T) {
 	q.notify(q.topic(nil), `{"id":"sns \"ü\"","cents":1}`)
 	q.notify(q.topic(attributes{"RawMessageDelivery": "true"}), `{"id":"raw","cents":2}`)
 	q.putEvent(q.arn(q.url), `{"id":"event","cents":3}`)
-	q.putEvent(q.topic(nil), `{"id":"event in sns","cents":4}`)
-	require.Equal(t, []charge{{`sns "ü"`, 1, "north"}, {"raw", 2, "north"}, {"event", 3, ""}, {"event in sns", 4, ""}}, collect[charge](q))
+	relay := q.create("relay", nil) // moto's rules cannot target a topic
+	q.putEvent(q.arn(relay), `{"id":"event in sns","cents":4}`)
+	q.notify(q.topic(nil), *q.receive(relay).Body)
+	require.Equal(t, []charge{
+		{`sns "ü"`, 1, "north"}, {"raw", 2, "north"}, {"event", 3, ""}, {"event in sns", 4, "north"},
+	}, collect[charge](q))
 }
 
 func TestForeignPayloadIsDeadLetteredInItsEnvelope(t *testing.T) {

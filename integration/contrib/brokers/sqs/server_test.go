@@ -52,6 +52,15 @@ func TestServer(t *testing.T) {
 			return q.left(q.dead) == 1
 		})
 	})
+	t.Run("batch of one group", func(t *testing.T) {
+		t.Parallel()
+		q := newQueue(t, attributes{"FifoQueue": "true", "VisibilityTimeout": "1"})
+		q.send("a:1", "a:2")
+		out, err := q.client.ReceiveMessage(t.Context(), &sqs.ReceiveMessageInput{QueueUrl: &q.url, MaxNumberOfMessages: 2})
+		require.NoError(t, err)
+		require.Len(t, out.Messages, 2)
+		require.Equal(t, "a:1", *q.receive(q.url).Body)
+	})
 	t.Run("groups", func(t *testing.T) {
 		t.Parallel()
 		q := newQueue(t, attributes{"FifoQueue": "true", "VisibilityTimeout": "600"})

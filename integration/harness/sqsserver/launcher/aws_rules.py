@@ -67,6 +67,18 @@ def dead_letter_source():
         return action
 
 
+def fifo_order():
+    """A group that times out is redelivered from its first message. moto would start with the last one in flight."""
+    visible = Queue.messages.fget
+    Queue.messages = property(lambda queue: (m for m in visible(queue) if m not in queue.pending_messages))
+
+    @around(SQSBackend, "receive_message")
+    def _(receive, backend, name, *args):
+        pending = backend.get_queue(name).pending_messages
+        pending -= {m for m in pending if m.visible}
+        return receive(backend, name, *args)
+
+
 class Denied(Exception):
     pass
 
@@ -104,4 +116,5 @@ def apply():
     queue_owners()
     message_limits()
     dead_letter_source()
+    fifo_order()
     permissions()
