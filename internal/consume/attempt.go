@@ -11,19 +11,25 @@ import (
 
 // Try calls handle as TryBatch does, and judges the result.
 func (d *Delivery) Try(ctx context.Context, handle func(context.Context) error) Verdict {
-	errs := d.c.TryBatch(ctx, []*Delivery{d}, func(ctx context.Context) []error {
-		if d.final != nil {
-			return []error{d.final}
+	running, cancel := d.c.attemptContext(ctx)
+	defer cancel()
+	return d.Judge(ctx, d.Call(running, func(ctx context.Context) error {
+		var err error
+		if panicked := d.c.contain(func() { err = handle(ctx) }); panicked != nil {
+			return panicked
 		}
-		return []error{handle(ctx)}
-	})
-	return d.Judge(ctx, errs[0])
+		return err
+	}))
+}
+
+func (c *Consumer) attemptContext(ctx context.Context) (context.Context, context.CancelFunc) {
+	return context.WithTimeout(context.WithoutCancel(ctx), c.Timeout)
 }
 
 // TryBatch calls handle, which returns one error per delivery. Its context ends after Timeout, not with ctx. A panic or
 // runtime.Goexit becomes the error of every delivery. The caller acquires the slot.
 func (c *Consumer) TryBatch(ctx context.Context, batch []*Delivery, handle func(context.Context) []error) []error {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), c.Timeout)
+	ctx, cancel := c.attemptContext(ctx)
 	defer cancel()
 	for _, d := range batch {
 		c.breaker.begin(&d.history)
@@ -44,6 +50,19 @@ func (c *Consumer) TryBatch(ctx context.Context, batch []*Delivery, handle func(
 		c.breaker.observe(&d.history, &report, errs[i] == nil)
 	}
 	return errs
+}
+
+// Call makes an attempt in the caller's goroutine, for a framework that has its own timeouts and panic recovery. Pass the
+// result to Judge.
+func (d *Delivery) Call(ctx context.Context, handle func(context.Context) error) error {
+	d.c.breaker.begin(&d.history)
+	if d.final != nil {
+		return d.final
+	}
+	var report progress.Report
+	err := handle(progress.Watch(ctx, &report))
+	d.c.breaker.observe(&d.history, &report, err == nil)
+	return err
 }
 
 // contain calls f in its own goroutine, and returns an error if f does not return.

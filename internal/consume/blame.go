@@ -30,7 +30,9 @@ func (b *breaker) begin(h *history) {
 // calls txidem, also succeed in a bad release.
 func (b *breaker) observe(h *history, report *progress.Report, succeeded bool) {
 	b.update(func() {
-		b.guarded = b.guarded || report.Delivered.Load()
+		if !b.guarded && report.Delivered.Load() {
+			b.guarded, b.proven = true, 0 // the successes so far were filtered out
+		}
 		if succeeded && (report.Handled.Load() || !b.guarded) {
 			b.proven, b.run = max(b.proven, h.started), 0
 		}

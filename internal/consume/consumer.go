@@ -61,6 +61,15 @@ func (c *Consumer) Start(ctx context.Context) {
 	c.emit(ctx, txidem.ConsumerEvent{Kind: txidem.ConsumerStarted})
 }
 
+// Keep runs wait in the background for a message that stays in this process. It counts towards MaxKept.
+func (c *Consumer) Keep(wait func()) {
+	c.breaker.addKept(1)
+	c.kept.Go(func() {
+		defer c.breaker.addKept(-1)
+		wait()
+	})
+}
+
 // Wait returns when the messages that Process kept are settled or given back. Process must not be running.
 func (c *Consumer) Wait() { c.kept.Wait() }
 

@@ -52,6 +52,10 @@ type Verdict struct {
 	// Passable says that a held message would have been dead-lettered by now, had its failures counted. While the consumer
 	// is Admitting, an ordered source tries the next message, to find out whether any succeeds.
 	Passable bool
+
+	// Committed says that the handler may have committed the record with half of its work. Its next delivery would be acked as
+	// a duplicate, so the message is dead-lettered instead of being given back.
+	Committed bool
 }
 
 // Delivery is a message from its receipt until it is settled or given back. It is not safe for concurrent use.
@@ -79,7 +83,7 @@ func (c *Consumer) Receive(r Receipt) *Delivery {
 	return d
 }
 
-// Close ends the Delivery. A pause ends with its last held message.
+// Close stops counting the message as held, until it fails again. A pause ends with its last held message.
 func (d *Delivery) Close() { d.c.breaker.update(func() { d.c.breaker.unhold(&d.history) }) }
 
 // Sleep waits for the verdict's delay; a held message wakes as soon as the system works. It returns false when ctx has ended.
@@ -96,10 +100,10 @@ func (d *Delivery) Sleep(ctx context.Context, v Verdict) bool {
 func (d *Delivery) Judge(ctx context.Context, err error) Verdict {
 	s := d.c.Backoff.Settle(err, d.attempt)
 	permanent, class := s.Action == txidem.Park, classOf(err, s)
-	if errors.Is(err, handlertx.ErrEnded) && permanent {
-		d.final = err // the handler may have committed half of its work, and a retry would ack that as a duplicate
+	v := Verdict{Err: err, After: s.After, Counted: d.attempt - 1, Committed: permanent && errors.Is(err, handlertx.ErrEnded)}
+	if v.Committed {
+		d.final = err
 	}
-	v := Verdict{Err: err, After: s.After, Counted: d.attempt - 1}
 	switch {
 	case d.c.breaker.excuse(&d.history, class, err, d.receipt.Attempt > 1 && !permanent):
 		return d.hold(ctx, v, class, permanent)

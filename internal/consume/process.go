@@ -47,9 +47,7 @@ func (c *Consumer) Process(ctx context.Context, r Receipt, m Message) (kept bool
 		j.close()
 		return false
 	}
-	c.breaker.addKept(1)
-	c.kept.Go(func() {
-		defer c.breaker.addKept(-1)
+	c.Keep(func() {
 		defer j.close()
 		for done := false; !done; {
 			done = !j.await(ctx, j.sleep) || j.step(ctx, c.Acquire)
@@ -88,9 +86,19 @@ func (j *job) sleep(ctx context.Context) bool { return j.Sleep(ctx, j.verdict) }
 func (j *job) await(ctx context.Context, wait func(context.Context) bool) (ok bool) {
 	j.keepAlive(ctx, func() { ok = wait(ctx) })
 	if !ok && !errors.Is(context.Cause(ctx), ErrLost) {
-		j.send(ctx, "message not given back", func(ctx context.Context) error { return j.message.GiveBack(ctx, j.verdict) })
+		j.giveBack(ctx)
 	}
 	return ok
+}
+
+func (j *job) giveBack(ctx context.Context) {
+	if j.verdict.Committed {
+		j.verdict.Action = DeadLetter
+		if j.settle(ctx) {
+			return
+		}
+	}
+	j.send(ctx, "message not given back", func(ctx context.Context) error { return j.message.GiveBack(ctx, j.verdict) })
 }
 
 // step makes an attempt, unless a dead letter is pending, and settles it. It reports whether the job is done.
@@ -100,7 +108,7 @@ func (j *job) step(ctx context.Context, acquire func(context.Context) bool) bool
 			return true
 		}
 		// Extending ends after Timeout, so that the broker takes the message from a handler that hangs.
-		running, cancel := context.WithTimeout(context.WithoutCancel(ctx), j.c.Timeout)
+		running, cancel := j.c.attemptContext(ctx)
 		j.keepAlive(running, func() { j.verdict = j.Try(ctx, j.message.Handle) })
 		cancel()
 		j.c.Release()

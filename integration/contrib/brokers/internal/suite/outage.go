@@ -38,7 +38,7 @@ func outage(t *testing.T, b Broker) {
 	stopped := make(chan struct{})
 	c := w.consume(w.blockFrom(messages*3/4, stopped))
 	w.awaitSuccesses(c, messages*6/10)
-	require.NoError(t, server.Stop(t.Context()))
+	server.Kill()
 	close(stopped)
 	for start := time.Now(); time.Since(start) < downtime || c.failed.Load() <= 2*giveUpAfter; {
 		w.awaitFailures(c, 1, 0)
