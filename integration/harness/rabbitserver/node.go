@@ -38,23 +38,28 @@ func (o Options) write(folder string) error {
 
 // Node is a RabbitMQ process with a private epmd, both on free loopback ports. Tests use [Start] instead.
 type Node struct {
-	port    int
-	env     []string
-	epmd    *child.Process
-	process *child.Process
+	programs installation
+	port     int
+	env      []string
+	epmd     *child.Process
+	process  *child.Process
 }
 
-// Launch starts a node that keeps its files in folder, and returns once it is ready. The caller must stop it.
+// Launch starts the system's RabbitMQ with its files in folder, and returns once it is ready. The caller must stop it.
 func Launch(ctx context.Context, folder string, opts Options) (*Node, error) {
+	return installation{}.launch(ctx, folder, opts)
+}
+
+func (i installation) launch(ctx context.Context, folder string, opts Options) (*Node, error) {
 	if err := opts.write(folder); err != nil {
 		return nil, err
 	}
 	epmdPort := strconv.Itoa(child.FreePort())
-	epmd, err := startEPMD(ctx, epmdPort)
+	epmd, err := i.startEPMD(ctx, epmdPort)
 	if err != nil {
 		return nil, err
 	}
-	n := &Node{port: child.FreePort(), epmd: epmd}
+	n := &Node{programs: i, port: child.FreePort(), epmd: epmd}
 	n.env = n.environ(folder, epmdPort, opts.ErlangArgs)
 	if err := n.start(ctx); err != nil {
 		epmd.Kill()
@@ -64,8 +69,8 @@ func Launch(ctx context.Context, folder string, opts Options) (*Node, error) {
 }
 
 // startEPMD starts Erlang's port mapper. Without one, the node would start a daemon that outlives it.
-func startEPMD(ctx context.Context, port string) (*child.Process, error) {
-	return child.Serve(ctx, exec.Command("epmd", "-address", "127.0.0.1", "-port", port), func(context.Context) error {
+func (i installation) startEPMD(ctx context.Context, port string) (*child.Process, error) {
+	return child.Serve(ctx, exec.Command(i.epmd(), "-address", "127.0.0.1", "-port", port), func(context.Context) error {
 		conn, err := net.Dial("tcp", "127.0.0.1:"+port)
 		if err != nil {
 			return err
@@ -76,6 +81,7 @@ func startEPMD(ctx context.Context, port string) (*child.Process, error) {
 
 func (n *Node) environ(folder, epmdPort, erlangArgs string) []string {
 	return append(os.Environ(),
+		"PATH="+n.programs.path(),
 		"HOME="+folder, // has the cookie
 		"ERL_EPMD_ADDRESS=127.0.0.1",
 		"ERL_EPMD_PORT="+epmdPort,
@@ -84,6 +90,7 @@ func (n *Node) environ(folder, epmdPort, erlangArgs string) []string {
 		"RABBITMQ_NODE_PORT="+strconv.Itoa(n.port),
 		"RABBITMQ_DIST_PORT="+strconv.Itoa(child.FreePort()),
 		"RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS=-kernel inet_dist_use_interface {127,0,0,1} "+erlangArgs,
+		"RABBITMQ_CTL_ERL_ARGS=-kernel inet_dist_use_interface {127,0,0,1}",
 		"RABBITMQ_MNESIA_BASE="+filepath.Join(folder, "data"),
 		"RABBITMQ_LOG_BASE="+filepath.Join(folder, "log"),
 		"RABBITMQ_ENABLED_PLUGINS_FILE="+filepath.Join(folder, pluginsFile),
@@ -93,17 +100,8 @@ func (n *Node) environ(folder, epmdPort, erlangArgs string) []string {
 	)
 }
 
-// script locates one of RabbitMQ's scripts. The wrappers that Linux packages put on PATH do not run as an ordinary user.
-func script(name string) string {
-	path := filepath.Join("/usr/lib/rabbitmq/bin", name)
-	if _, err := os.Stat(path); err == nil {
-		return path
-	}
-	return name
-}
-
 func (n *Node) start(ctx context.Context) error {
-	cmd := exec.Command(script("rabbitmq-server"))
+	cmd := exec.Command(n.programs.script("rabbitmq-server"))
 	cmd.Env = n.env
 	process, err := child.Serve(ctx, cmd, n.probe)
 	if err != nil {

@@ -1,4 +1,7 @@
 // Package rabbitserver runs a real RabbitMQ, as a process that a test can kill.
+//
+// Tests get RabbitMQ 4.2 from conda-forge. TXIDEM_RABBITMQ selects another conda-forge version, or "system" for the
+// installed package.
 package rabbitserver
 
 import (
@@ -6,27 +9,18 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
-
-	"github.com/txidem/txidem-go/integration/harness/need"
 )
 
-// Server is a Node that belongs to a test and is killed when the test ends.
+// Server is a Node whose errors fail a test.
 type Server struct {
 	*Node
 	tb testing.TB
 }
 
-// Need skips the test if RabbitMQ is not installed.
-func Need(tb testing.TB) {
-	tb.Helper()
-	need.Program(tb, script("rabbitmq-server"), "rabbitmq-server")
-}
-
-// Start starts a server with the default settings. It skips the test if RabbitMQ is not installed.
+// Start starts a server with the default settings, until the test ends. It skips the test if RabbitMQ is unavailable.
 func Start(tb testing.TB) *Server {
 	tb.Helper()
-	Need(tb)
-	node, err := Launch(tb.Context(), tb.TempDir(), Options{})
+	node, err := selected(tb).launch(tb.Context(), tb.TempDir(), Options{})
 	require.NoError(tb, err)
 	tb.Cleanup(node.Stop)
 	return &Server{Node: node, tb: tb}
@@ -41,7 +35,7 @@ func (s *Server) Restart() {
 // Control runs rabbitmqctl, and returns what it prints.
 func (s *Server) Control(args ...string) string {
 	s.tb.Helper()
-	cmd := exec.Command(script("rabbitmqctl"), append([]string{"--quiet"}, args...)...)
+	cmd := exec.Command(s.programs.script("rabbitmqctl"), append([]string{"--quiet"}, args...)...)
 	cmd.Env = s.env
 	out, err := cmd.CombinedOutput()
 	if err != nil {
