@@ -1,71 +1,73 @@
 package rabbitmqtx
 
 import (
+	"cmp"
 	"log/slog"
-	"math"
 	"time"
 
+	"github.com/txidem/txidem-go/internal/consume"
 	"github.com/txidem/txidem-go/txidem"
 )
 
-// DefaultTimeout bounds a delivery when [Config.Timeout] is zero.
-const DefaultTimeout = 5 * time.Minute
+// DefaultTimeout bounds an attempt when [Config.Timeout] is zero.
+const DefaultTimeout = consume.DefaultTimeout
 
-// Config says how messages are processed. Only DeadLetter is required.
+// Config configures [Consume]. Only DeadLetter is required.
 type Config struct {
-	// DeadLetter is the queue in which a message is stored that no redelivery helps, such as "charges.dead". It has to be
-	// there, and durable. Required.
+	// DeadLetter is the queue for messages that fail permanently, such as "charges.dead". It must exist and be durable.
+	// Required.
 	DeadLetter string
 
-	// Concurrency is how many handlers run at once. Each needs a connection of the Guard's pool, and has a channel of the
-	// broker's with a prefetch count of one. Default 1.
+	// Concurrency is how many handlers run at once. Each needs a connection from the Guard's pool, and has an AMQP channel
+	// with a prefetch count of one. Default 1.
 	Concurrency int
 
-	// Timeout ends the context of a handler. It bounds all that a delivery does, the waits for a connection and for a copy
-	// in flight too. Give it what the handler needs and half a minute for the rest: where it ends before the Guard's
-	// InFlightWait, a copy in flight counts as a failure. And less than the broker's consumer_timeout, which is 30 minutes by
-	// default. Default 5 minutes ([DefaultTimeout]).
+	// Timeout ends the handler's context. It includes the waits for a database connection and for a concurrent duplicate, so
+	// allow half a minute more than the handler needs. The broker's consumer_timeout must exceed three times Timeout, or
+	// Timeout plus 10 minutes if that is less. Default 5 minutes ([DefaultTimeout]).
 	Timeout time.Duration
 
-	// GiveUpAfter is after how many tries a message that goes on to fail is parked. With a quorum queue one that was never
-	// answered counts too, because its worker died or the connection broke. Default: never.
+	// GiveUpAfter is the number of failed attempts after which a message is dead-lettered. System failures do not count. On a
+	// quorum queue, a delivery that ends in a crash or a broken connection does. Default: never.
 	GiveUpAfter int
 
-	// Logger is told of each delivery that ends in neither an ack nor a copy in flight. Default slog.Default().
+	// Logger receives failed attempts, dead letters, pauses and broker errors. Default slog.Default().
 	Logger *slog.Logger
+
+	// Backoff sets the delays between attempts. Delays over a minute need additional delay queues, which Consume declares.
+	// The limit is 24 hours. Default: 1 second, doubling up to 1 minute.
+	Backoff txidem.Backoff
+
+	// Health receives the consumer's state, for a readiness probe. Default: none.
+	Health *txidem.Health
+
+	// Observer receives pauses, retries and dead letters, for metrics. Default: none.
+	Observer txidem.ConsumerObserver
 }
 
-// resolve fills in the defaults.
-func (c Config) resolve() Config {
-	if c.Concurrency == 0 {
-		c.Concurrency = 1
-	}
-	if c.Timeout == 0 {
-		c.Timeout = DefaultTimeout
-	}
-	if c.GiveUpAfter == 0 {
-		c.GiveUpAfter = math.MaxInt
-	}
-	if c.Logger == nil {
-		c.Logger = slog.Default()
-	}
-	return c
-}
-
-// validate returns the first thing that is wrong, as a *txidem.ConfigError. queue is the one that is consumed.
+// validate checks what is specific to RabbitMQ.
 func (c Config) validate(queue string) error {
 	switch {
 	case c.DeadLetter == "":
 		return &txidem.ConfigError{Field: "DeadLetter", Problem: "is empty: name a queue, such as charges.dead"}
 	case c.DeadLetter == queue:
 		return &txidem.ConfigError{Field: "DeadLetter", Problem: "is the queue that is consumed: name another one"}
-	case c.Concurrency < 0:
-		return &txidem.ConfigError{Field: "Concurrency", Problem: "is negative"}
-	case c.Timeout < 0:
-		return &txidem.ConfigError{Field: "Timeout", Problem: "is negative"}
-	case c.GiveUpAfter < 0:
-		return &txidem.ConfigError{Field: "GiveUpAfter", Problem: "is negative"}
+	case isDelayQueue(queue, c.DeadLetter):
+		return &txidem.ConfigError{Field: "DeadLetter", Problem: "is a delay queue: name another one"}
+	case max(c.Backoff.Initial, c.Backoff.Max) > maxDelay:
+		return &txidem.ConfigError{Field: "Backoff", Problem: "exceeds the longest delay queue: set at most 24 hours"}
 	default:
 		return nil
 	}
+}
+
+func (c Config) policy(queue string) (*consume.Consumer, error) {
+	if err := c.validate(queue); err != nil {
+		return nil, err
+	}
+	return consume.New(consume.Config{
+		Package: packageName, Info: txidem.ConsumerInfo{Broker: "rabbitmq", Source: queue},
+		Concurrency: c.Concurrency, Timeout: c.Timeout, GiveUpAfter: c.GiveUpAfter, Backoff: c.Backoff,
+		Logger: cmp.Or(c.Logger, slog.Default()).With("queue", queue), Health: c.Health, Observer: c.Observer,
+	})
 }

@@ -1,130 +1,100 @@
 package rabbitmqtx
 
 import (
+	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"sync"
+	"log/slog"
 	"time"
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
-	"github.com/txidem/txidem-go/txidem"
+	"github.com/txidem/txidem-go/internal/consume"
 )
 
-// Handler processes a message. txidem.Wrap, WrapPipeline, WrapLease and the others return one for messages of type
-// amqp.Delivery, and [JSON] makes one for a type of yours. It leaves the ack to [Consume], and that of the delivery that it
-// gets is an error. nil means that the message is done with.
-type Handler func(context.Context, amqp.Delivery) error
+const packageName = "rabbitmqtx"
 
-// JSON makes a Handler from one for messages of a type of yours, whose bodies are JSON. A body that is not is parked. It
-// panics when handle is nil.
-func JSON[M any](handle func(context.Context, M) error) Handler {
-	if handle == nil {
-		panic("rabbitmqtx: JSON needs a handler")
-	}
-	return func(ctx context.Context, msg amqp.Delivery) error {
-		var m M
-		if err := json.Unmarshal(msg.Body, &m); err != nil {
-			return txidem.Permanent(fmt.Errorf("rabbitmqtx: read the body as JSON: %w", err))
-		}
-		return handle(ctx, m)
-	}
-}
-
-// Consume has the messages of a queue processed until ctx ends, and tells the broker what became of each; the package's
-// documentation has the table. It first checks cfg and that the queues are there, makes those in which messages wait for
-// their redelivery, and returns an error that says what to change. After that it goes on whatever happens to the broker: it
-// connects again, by dial, which is called for two connections, one to consume and one to publish.
+// Consume processes the messages of a queue until ctx ends. It first checks cfg and the queues, and declares the delay queues.
+// It calls dial for two connections, one to consume and one to publish, and again whenever one breaks. After the start it
+// returns an error only if the account may not read the queue, or the queue is deleted and not re-created within five seconds.
 //
-// When ctx ends it takes no more messages, lets the handlers that are at work finish, and returns nil. Kill the process if
-// that takes too long: nothing is lost by it. It may be called several times for one queue, in one process or in many. It
-// panics when dial or handle is nil.
+// When ctx ends, Consume stops fetching, waits for the running handlers, gives held messages back and returns nil. Any number
+// of calls, in one process or many, may share a queue. It panics when dial or handle is nil.
 func Consume(
 	ctx context.Context, dial func() (*amqp.Connection, error), queue string, handle Handler, cfg *Config,
 ) error {
 	if dial == nil || handle == nil {
 		panic("rabbitmqtx: Consume needs dial and a handler")
 	}
-	if cfg == nil {
-		cfg = &Config{}
-	}
-	if err := cfg.validate(queue); err != nil {
+	cfg = cmp.Or(cfg, &Config{})
+	policy, err := cfg.policy(queue)
+	if err != nil {
 		return err
 	}
-	c := &consumption{
-		queue: queue, handle: handle, cfg: cfg.resolve(), consuming: link{dial: dial}, publishing: link{dial: dial},
+	c := &consumer{
+		policy: policy, queue: queue, deadLetter: cfg.DeadLetter, handle: handle, delays: delaysFor(cfg.Backoff),
+		consuming: link{dial: dial}, publishing: link{dial: dial},
+		publishers: make(chan struct{}, max(policy.Concurrency, minPublishers)),
 	}
-	defer c.consuming.close()
-	defer c.publishing.close()
-	if err := c.check(); err != nil {
-		return fmt.Errorf("rabbitmqtx: %w", err)
+	defer func() {
+		c.warn(ctx, "connection not closed cleanly", errors.Join(c.consuming.close(), c.publishing.close()))
+	}()
+	return policy.Run(ctx, c.check, c.fetch)
+}
+
+// consumer is one call of Consume. It publishes on a separate connection: during a memory or disk alarm the broker stops
+// reading from connections that publish, and acks must still get through.
+type consumer struct {
+	policy     *consume.Consumer
+	queue      string
+	deadLetter string
+	handle     Handler
+	delays     delays
+	consuming  link
+	publishing link
+	publishers chan struct{} // one element per open publishing channel
+}
+
+// fetch runs the workers until ctx ends or one of them fails.
+func (c *consumer) fetch(ctx context.Context) (first error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	results := make(chan error)
+	for range c.policy.Concurrency {
+		go func() { results <- c.work(ctx) }()
 	}
-	var workers sync.WaitGroup
-	for range c.cfg.Concurrency {
-		workers.Go(func() { c.work(ctx) })
+	for range c.policy.Concurrency {
+		first = cmp.Or(first, <-results)
+		cancel()
 	}
-	workers.Wait()
+	return first
+}
+
+// recreateWithin is how long the queue may be missing. Changing a queue's arguments means deleting it first.
+const recreateWithin = 5 * time.Second
+
+// work runs one session after another, until ctx ends or another one cannot help.
+func (c *consumer) work(ctx context.Context) error {
+	existed := time.Now()
+	for c.policy.Admit(ctx) {
+		err := c.runSession(ctx)
+		switch {
+		case isDenied(err, "access to queue"):
+			return fmt.Errorf("rabbitmqtx: consume the queue %q: grant the read permission for it: %w", c.queue, err)
+		case !isMissing(err):
+			existed = time.Now()
+		case time.Since(existed) > recreateWithin:
+			return fmt.Errorf("rabbitmqtx: the queue %q was deleted: create it and restart the consumer: %w", c.queue, err)
+		}
+		c.policy.Fetched(ctx, err)
+	}
 	return nil
 }
 
-// consumption is one call of Consume. It publishes on a connection of its own: a broker that runs out of memory or disk no
-// longer reads from one that publishes, and acks make room.
-type consumption struct {
-	queue      string
-	handle     Handler
-	cfg        Config // with its defaults
-	consuming  link
-	publishing link
-}
-
-// reconnectAfter is the pause after a connection or a channel has broken.
-const reconnectAfter = time.Second
-
-// work takes messages until ctx ends, on a new channel whenever one has broken.
-func (c *consumption) work(ctx context.Context) {
-	for c.again(ctx, c.take(ctx)) {
-	}
-}
-
-// again waits a little after a failure, and reports whether to go on.
-func (c *consumption) again(ctx context.Context, err error) bool {
-	if ctx.Err() == nil {
-		c.cfg.Logger.WarnContext(ctx, "rabbitmqtx: no message to be had, trying again", "queue", c.queue, "error", err)
-		pause(ctx, reconnectAfter)
-	}
-	return ctx.Err() == nil
-}
-
-// errCancelled: the broker ends a consumer when its queue is deleted, or moves to another node.
-var errCancelled = errors.New("the broker has ended the consumer: is the queue still there?")
-
-// take processes messages one by one until ctx ends or the channel breaks. With a prefetch count of one nothing waits in the
-// client, where its time with the broker would run out, or a restart would have it delivered again.
-func (c *consumption) take(ctx context.Context) error {
-	channel, err := c.consuming.channel(func(err error) bool { return c.again(ctx, err) })
+// warn logs err unless it is nil.
+func (c *consumer) warn(ctx context.Context, text string, err error, attrs ...slog.Attr) {
 	if err != nil {
-		return err
-	}
-	defer channel.Close() //nolint:errcheck // it may have broken
-	broken := channel.NotifyClose(make(chan *amqp.Error, 1))
-	if err := channel.Qos(1, 0, false); err != nil {
-		return err
-	}
-	messages, err := channel.ConsumeWithContext(ctx, c.queue, "", false, false, false, false, nil)
-	if err != nil {
-		return err
-	}
-	for msg := range messages { // until the end of ctx has reached the broker: what it has sent by then is processed
-		newDelivery(c, channel, msg).process(ctx)
-	}
-	return reason(broken, errCancelled)
-}
-
-func pause(ctx context.Context, d time.Duration) {
-	select {
-	case <-ctx.Done():
-	case <-time.After(d):
+		c.policy.Log(ctx, slog.LevelWarn, text, append(attrs, slog.Any("error", err))...)
 	}
 }

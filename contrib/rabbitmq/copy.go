@@ -1,23 +1,26 @@
 package rabbitmqtx
 
 import (
+	"cmp"
+	"maps"
 	"strings"
 
 	amqp "github.com/rabbitmq/amqp091-go"
 )
 
-// The headers that a message gets when it is put off or parked, beside those that it had.
+// The headers that are added to a retried or dead-lettered message.
 const (
-	HeaderExchange   = "txidem-exchange"    // to which it was first published
-	HeaderRoutingKey = "txidem-routing-key" // and with what
-	HeaderTries      = "txidem-tries"       // how often it was tried; not of a dead letter
-	HeaderError      = "txidem-error"       // why it was parked
-	HeaderQueue      = "txidem-queue"       // from which it was delivered then
+	HeaderExchange   = "txidem-exchange"    // the original exchange
+	HeaderRoutingKey = "txidem-routing-key" // the original routing key
+	HeaderUserID     = "txidem-user-id"     // the original user-id property; the broker does not validate this header
+	HeaderExpiration = "txidem-expiration"  // the original expiration property
+	HeaderTries      = "txidem-tries"       // the attempts that have counted; absent from dead letters
+	HeaderError      = "txidem-error"       // why the message was dead-lettered
+	HeaderQueue      = "txidem-queue"       // the queue from which it was consumed
 )
 
-// isBrokers reports whether a header speaks to the broker, or comes from it. CC and BCC would have a copy stored in other
-// queues too, and with x-death the broker may take a message that returns for one that goes round in circles, which it
-// drops.
+// isBrokers reports whether the broker writes or interprets a header. CC and BCC would route the message to other queues too,
+// and x-death can make the broker drop a retry as a dead-letter cycle.
 func isBrokers(header string) bool {
 	switch header {
 	case "CC", "BCC", "x-death", "x-delivery-count", "x-acquired-count":
@@ -27,13 +30,18 @@ func isBrokers(header string) bool {
 	}
 }
 
-// copyOf returns the message for another queue. It does not expire there, and has no user id: only that user may publish it.
+// copyOf returns the message for republishing. It has no expiration, which would discard it, and no user id, which only that
+// user may set.
 func copyOf(msg amqp.Delivery) amqp.Publishing {
-	headers := amqp.Table{HeaderExchange: msg.Exchange, HeaderRoutingKey: msg.RoutingKey}
-	for name, value := range msg.Headers {
-		if _, ours := headers[name]; !ours && !isBrokers(name) {
-			headers[name] = value
-		}
+	headers := amqp.Table{}
+	maps.Copy(headers, msg.Headers)
+	maps.DeleteFunc(headers, func(name string, _ any) bool { return isBrokers(name) })
+	headers[HeaderExchange], headers[HeaderRoutingKey] = msg.Exchange, msg.RoutingKey
+	if msg.UserId != "" {
+		headers[HeaderUserID] = msg.UserId
+	}
+	if msg.Expiration != "" {
+		headers[HeaderExpiration] = msg.Expiration
 	}
 	return amqp.Publishing{
 		Headers:         headers,
@@ -51,11 +59,41 @@ func copyOf(msg amqp.Delivery) amqp.Publishing {
 	}
 }
 
-// restore makes a message that was put off look as it did when it was first delivered.
-func restore(msg amqp.Delivery) amqp.Delivery {
-	if key, ok := msg.Headers[HeaderRoutingKey].(string); ok {
+// restore returns a message from the queue with its original route, and the attempts that it has recorded. Handlers often
+// copy headers to the messages that they publish, so restore ignores those of another queue, and removes the route from its own.
+func restore(msg amqp.Delivery, queue string) (_ amqp.Delivery, tries int) {
+	key, ok := msg.Headers[HeaderRoutingKey].(string)
+	if !ok {
+		return msg, 0
+	}
+	expiredIn, _ := msg.Headers["x-first-death-queue"].(string)
+	own := msg.Headers[HeaderQueue] == queue || msg.Exchange == "" && isDelayQueue(queue, expiredIn)
+	deadLetter := msg.Exchange == "" && msg.Headers[HeaderError] != nil // queue is a dead-letter queue
+	if own || deadLetter {
 		msg.RoutingKey = key
 		msg.Exchange, _ = msg.Headers[HeaderExchange].(string)
 	}
-	return msg
+	if !own {
+		return msg, 0
+	}
+	if from := msg.Headers[HeaderQueue]; from == nil || from == queue { // otherwise they describe a dead letter being read
+		delete(msg.Headers, HeaderExchange)
+		delete(msg.Headers, HeaderRoutingKey)
+	}
+	return msg, count(msg.Headers[HeaderTries])
+}
+
+// unacked returns how often a quorum queue has delivered the message before; since RabbitMQ 4.3 that is x-acquired-count.
+// A classic queue does not count, and marks all messages as redelivered after a broker crash.
+func unacked(msg amqp.Delivery) int {
+	if !msg.Redelivered {
+		return 0
+	}
+	return cmp.Or(count(msg.Headers["x-acquired-count"]), count(msg.Headers["x-delivery-count"]))
+}
+
+// count reads a counter, limited so that sums cannot overflow.
+func count(field any) int {
+	n, _ := field.(int64)
+	return int(min(max(n, 0), 1<<29))
 }

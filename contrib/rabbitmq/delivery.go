@@ -3,138 +3,116 @@ package rabbitmqtx
 import (
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
-	"runtime/debug"
-	"strings"
 	"time"
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
+	"github.com/txidem/txidem-go/internal/consume"
 	"github.com/txidem/txidem-go/txidem"
 )
 
-// delivery is a message in our hands, from its arrival until the broker is told what became of it.
+// delivery implements consume.Message. It never nacks: that redelivers at once, and spends a quorum queue's delivery limit.
 type delivery struct {
-	*consumption
-	channel *amqp.Channel
-	msg     amqp.Delivery
-	lost    int64 // how many tries had no end since the message was stored in the queue
-	tries   int64 // how many there were in all, this one included
+	*session
+	msg      amqp.Delivery
+	tries    int           // the attempts that had counted when the policy got the message
+	settled  chan struct{} // closed by Ack
+	stranded chan struct{} // receives each failure of GiveBack
 }
 
-func newDelivery(c *consumption, channel *amqp.Channel, msg amqp.Delivery) *delivery {
-	before, _ := msg.Headers[HeaderTries].(int64)
-	lost := lostOf(msg)
-	return &delivery{consumption: c, channel: channel, msg: restore(msg), lost: lost, tries: before + max(lost, 1)}
-}
+var errNoRoom = errors.New("the message's headers leave no room in the frame for a retry: shorten them or raise frame_max")
 
-// lostOf returns how often a quorum queue has had the message back without an answer: x-acquired-count says so since
-// RabbitMQ 4.3. A classic queue does not count, and calls all its messages redelivered when the broker has crashed.
-func lostOf(msg amqp.Delivery) int64 {
-	for _, header := range []string{"x-acquired-count", "x-delivery-count"} {
-		if n, ok := msg.Headers[header].(int64); ok && msg.Redelivered {
-			return n
-		}
-	}
-	return 0
-}
-
-// errUnanswered is for a message whose last try had no end: it is put off before the next. So one that ends its workers does
-// not end one after the other, nor does it use up the delivery limit of a quorum queue, after which the broker drops it.
-var errUnanswered = errors.New("rabbitmqtx: it was delivered before and never answered: " +
-	"its worker ended, or the connection broke")
-
-// process has the message handled, and tells the broker what [txidem.Settle] says. An answer that gets lost has the message
-// delivered again, which is safe.
-func (d *delivery) process(ctx context.Context) {
-	err := errUnanswered
-	if d.lost == 0 {
-		err = d.run(ctx)
-	}
-	s := txidem.Settle(err, int(d.tries))
-	switch {
-	case s.Action == txidem.Ack:
-		_ = d.msg.Ack(false)
-		return
-	case s.InFlight:
-		d.tries-- // it was none
-	case s.Action == txidem.Park, d.tries >= int64(d.cfg.GiveUpAfter):
-		if err = d.park(ctx, err); err == nil {
-			return
-		}
-		s = txidem.Settle(err, int(d.tries))
-	default:
-		d.log(ctx, slog.LevelWarn, "message failed, and is delivered again", err)
-	}
-	d.putOff(ctx, s.After)
-}
-
-// run runs the handler, and makes an error of a panic and of an end by runtime.Goexit. The end of ctx does not reach it: it
-// ends only the taking of messages.
-func (d *delivery) run(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), d.cfg.Timeout)
-	defer cancel()
-	msg := d.msg
-	msg.Acknowledger = nil // the handler's transaction is not committed yet
-	done := make(chan error, 1)
-	go func() {
-		err := errors.New("rabbitmqtx: the handler has ended its goroutine")
-		defer func() {
-			if value := recover(); value != nil {
-				err = fmt.Errorf("rabbitmqtx: the handler panicked: %v\n%s", value, debug.Stack())
-			}
-			done <- err
-		}()
-		err = d.handle(ctx, msg)
-	}()
-	return <-done
-}
-
-// putOff stores the message in a queue from which it returns, and only then has the broker forget it here. As long as that
-// fails the message is kept, unless the broker has it back already.
-func (d *delivery) putOff(ctx context.Context, after time.Duration) {
-	msg := copyOf(d.msg)
-	msg.Headers[HeaderTries] = d.tries
-	for failed := 1; ; failed++ {
-		err := d.publish(d.delayQueue(delayOf(after)), msg)
-		if err == nil {
-			_ = d.msg.Ack(false)
-			return
-		}
-		d.log(ctx, slog.LevelError, "message not put off, and kept", err)
-		pause(ctx, txidem.Settle(err, failed).After)
-		if ctx.Err() != nil || d.channel.IsClosed() {
-			return
-		}
-		_ = d.makeDelays() // somebody may have deleted them; the next attempt shows
+func newDelivery(s *session, msg amqp.Delivery) *delivery {
+	msg, tries := restore(msg, s.queue)
+	return &delivery{
+		session: s, msg: msg, tries: tries + unacked(msg), settled: make(chan struct{}), stranded: make(chan struct{}, 1),
 	}
 }
 
-// maxReason bounds the header with the reason: all headers together have to fit into a frame.
-const maxReason = 1000
+func (d *delivery) attrs() []slog.Attr {
+	return []slog.Attr{slog.String("message_id", d.msg.MessageId), slog.Int("try", d.tries+1)}
+}
 
-// park stores the message in the dead letter queue, and only then has the broker forget it here.
-func (d *delivery) park(ctx context.Context, cause error) error {
-	reason, _, _ := strings.Cut(cause.Error(), "\n")
-	msg := copyOf(d.msg)
-	delete(msg.Headers, HeaderTries) // whoever moves it back has it tried from the start
-	msg.Headers[HeaderQueue] = d.queue
-	msg.Headers[HeaderError] = reason[:min(len(reason), maxReason)]
-	if err := d.publish(d.cfg.DeadLetter, msg); err != nil {
-		d.log(ctx, slog.LevelError, "dead letter not stored, and the message kept", err)
+// Handle calls the handler with a copy of the message.
+func (d *delivery) Handle(ctx context.Context) error { return d.handle(ctx, isolated(d.msg)) }
+
+// Extend is not possible in RabbitMQ, and is never called; see holdLimit.
+func (*delivery) Extend(context.Context) error { return errors.ErrUnsupported }
+
+// Ack removes the message from the source.
+func (d *delivery) Ack(ctx context.Context) error {
+	defer close(d.settled)
+	if isClosed(d.stopping) {
+		d.unsubscribe(ctx) // or the ack would fetch another message
+	}
+	return d.msg.Ack(false)
+}
+
+// Delay moves the message to a delay queue.
+func (d *delivery) Delay(ctx context.Context, v consume.Verdict) error {
+	msg := d.retry(v.Counted)
+	if !d.frame.fitsDelayed(msg, d.queue) {
+		return errNoRoom
+	}
+	return d.replace(ctx, func() error { return d.publishDelayed(ctx, v.After, msg) })
+}
+
+// DeadLetter publishes the message to the dead-letter queue.
+func (d *delivery) DeadLetter(ctx context.Context, reason string) error {
+	if isClosed(d.broken) {
+		return consume.ErrLost
+	}
+	letter := copyOf(d.msg)
+	delete(letter.Headers, HeaderTries) // a dead letter that is sent back starts again
+	letter.Headers[HeaderQueue], letter.Headers[HeaderError] = d.queue, reason
+	d.frame.trim(letter)
+	return d.publish(ctx, d.deadLetter, letter)
+}
+
+// GiveBack republishes the message, at shutdown or at the hold limit.
+func (d *delivery) GiveBack(ctx context.Context, v consume.Verdict) error {
+	err := d.requeue(ctx, v.Counted, 0)
+	if err != nil {
+		d.tries = v.Counted
+		d.stranded <- struct{}{}
+	}
+	return err
+}
+
+// requeue is Delay for a message that must not stay unacked. One that is too large for a delay queue goes straight to the
+// source. One that is too large for that as well is dead-lettered, before the delivery limit drops it.
+func (d *delivery) requeue(ctx context.Context, tries int, delay time.Duration) error {
+	if err := d.Delay(ctx, consume.Verdict{Counted: tries, After: delay}); !errors.Is(err, errNoRoom) {
 		return err
 	}
-	d.log(ctx, slog.LevelError, "message parked", cause)
-	_ = d.msg.Ack(false)
-	return nil
+	msg := d.retry(tries)
+	msg.Headers[HeaderQueue] = d.queue // for restore
+	if d.frame.excess(msg, 0) == 0 {
+		return d.replace(ctx, func() error { return d.publish(ctx, d.queue, msg) })
+	}
+	return d.replace(ctx, func() error {
+		reported := d.policy.Receive(consume.Receipt{Attrs: d.attrs()})
+		defer reported.Close()
+		_, err := reported.DeadLetter(ctx, consume.Verdict{Err: txidem.Permanent(errNoRoom)}, d.DeadLetter)
+		return err
+	})
 }
 
-func (d *delivery) log(ctx context.Context, level slog.Level, text string, err error) {
-	d.cfg.Logger.LogAttrs(ctx, level, "rabbitmqtx: "+text,
-		slog.String("queue", d.queue),
-		slog.String("message_id", d.msg.MessageId),
-		slog.Int64("try", d.tries),
-		slog.Any("error", err),
-	)
+func (d *delivery) retry(tries int) amqp.Publishing {
+	msg := copyOf(d.msg)
+	msg.Headers[HeaderTries] = int64(tries)
+	return msg
+}
+
+// replace acks the message once publish has stored its replacement.
+func (d *delivery) replace(ctx context.Context, publish func() error) error {
+	if isClosed(d.broken) {
+		return consume.ErrLost
+	}
+	if err := publish(); err != nil {
+		return err
+	}
+	d.warn(ctx, "ack failed; the republished message will arrive twice", d.Ack(ctx), d.attrs()...)
+	return nil
 }

@@ -1,71 +1,67 @@
 package rabbitmqtx
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 
 	amqp "github.com/rabbitmq/amqp091-go"
 )
 
-// link is a connection that is made anew when it has broken. Any number of goroutines may use it.
+// link is a connection that is dialled again when it has broken. It is safe for concurrent use.
 type link struct {
-	dial func() (*amqp.Connection, error)
-	mu   sync.Mutex
-	conn *amqp.Connection
+	dial    func() (*amqp.Connection, error)
+	dialing sync.Mutex // close does not wait for it
+	current atomic.Pointer[connection]
+	closed  atomic.Bool
 }
 
-// errRecovery: after a recovery of the client's, an ack that was late is for another message, which would be lost.
-var errRecovery = errors.New("its Config has a Recovery, with which messages can be lost: leave it out, " +
-	"the connection is made again without it")
+// errRecovery: after the client's automatic recovery, a late ack applies to another message, which would be lost.
+var errRecovery = errors.New("its Config has a Recovery, which can lose messages: leave it out; Consume reconnects by itself")
 
-// channel opens a channel, on a new connection if need be. again is asked after each failure to connect; the others who want
-// a channel wait meanwhile.
-func (l *link) channel(again func(error) bool) (*amqp.Channel, error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	for l.conn == nil || l.conn.IsClosed() {
-		conn, err := l.connect()
-		if err == nil {
-			l.conn = conn
-		} else if !again(err) {
-			return nil, err
-		}
+func (l *link) connect() (*connection, error) {
+	l.dialing.Lock()
+	defer l.dialing.Unlock()
+	if l.closed.Load() {
+		return nil, amqp.ErrClosed
 	}
-	return l.conn.Channel()
-}
-
-// once is for those who do not try again.
-func once(error) bool { return false }
-
-func (l *link) connect() (*amqp.Connection, error) {
-	conn, err := l.dial()
-	if err == nil && conn.IsRecoveryEnabled() {
-		_ = conn.Close() // the error below says what matters
-		err = errRecovery
+	if conn := l.current.Load(); conn != nil && !conn.IsClosed() {
+		return conn, nil
+	}
+	dialled, err := l.dial()
+	if err == nil && dialled.IsRecoveryEnabled() {
+		err = errors.Join(errRecovery, dialled.Close())
 	}
 	if err != nil {
 		return nil, fmt.Errorf("connect to the broker: %w", err)
 	}
+	conn := newConnection(dialled)
+	l.current.Store(conn)
+	if l.closed.Load() {
+		return nil, errors.Join(amqp.ErrClosed, conn.close())
+	}
 	return conn, nil
 }
 
-func (l *link) close() {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.conn != nil {
-		_ = l.conn.Close() // it may have broken
+// await is connect, but returns when ctx ends.
+func (l *link) await(ctx context.Context) (*connection, error) {
+	var conn *connection
+	err := abandonable(ctx, func() (err error) {
+		conn, err = l.connect()
+		return err
+	})
+	if err != nil {
+		return nil, err
 	}
+	return conn, nil
 }
 
-// reason returns why a channel has broken, and otherwise if it has not.
-func reason(broken <-chan *amqp.Error, otherwise error) error {
-	select {
-	case err, ok := <-broken:
-		if ok {
-			return err
-		}
-	default:
+func (l *link) close() error {
+	l.closed.Store(true)
+	if conn := l.current.Load(); conn != nil {
+		return conn.close()
 	}
-	return otherwise
+	return nil
 }

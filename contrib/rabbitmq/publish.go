@@ -1,40 +1,84 @@
 package rabbitmqtx
 
 import (
+	"context"
 	"errors"
 	"fmt"
 
 	amqp "github.com/rabbitmq/amqp091-go"
 )
 
-var errRefused = errors.New("the broker has refused it: is there a limit to the queue's length?")
+// minPublishers lets held messages be given back in parallel even with one handler.
+const minPublishers = 8
 
-// publish stores a message in a queue and returns when the broker has confirmed it. A broker that has run out of memory or
-// disk does so when it has some again.
-func (c *consumption) publish(queue string, msg amqp.Publishing) error {
-	channel, err := c.publishing.channel(once)
+var (
+	errRefused  = errors.New("the broker refused it; the queue may have reached its length limit")
+	errReturned = errors.New("the queue does not exist")
+)
+
+// publish returns nil when the broker has confirmed the message. After an error it may still be stored later.
+func (c *consumer) publish(ctx context.Context, queue string, msg amqp.Publishing) error {
+	err := c.withPublisher(ctx, probe)
+	if err == nil {
+		err = c.withPublisher(ctx, func(channel *amqp.Channel) error { return publishOn(ctx, channel, queue, msg) })
+	}
+	if err != nil {
+		return fmt.Errorf("publish to the queue %q: %w", queue, err)
+	}
+	return nil
+}
+
+func (c *consumer) withPublisher(ctx context.Context, use func(*amqp.Channel) error) error {
+	select {
+	case c.publishers <- struct{}{}:
+		defer func() { <-c.publishers }()
+	case <-ctx.Done():
+		return fmt.Errorf("earlier messages are still unconfirmed: %w", ctx.Err())
+	}
+	conn, err := c.publishing.await(ctx)
 	if err != nil {
 		return err
 	}
-	defer channel.Close() //nolint:errcheck // it may have broken, and the message is confirmed or not
-	broken := channel.NotifyClose(make(chan *amqp.Error, 1))
+	return conn.withChannel(ctx, use)
+}
+
+// probe publishes in a transaction and rolls it back. The broker reports an alarm only to a connection that publishes. A real
+// message would be stuck in that connection, and arrive as a duplicate after the original has been retried in this process.
+func probe(channel *amqp.Channel) error {
+	closed := channel.NotifyClose(make(chan *amqp.Error, 1))
+	if err := channel.Tx(); err != nil {
+		return err
+	}
+	if err := channel.Publish("", "", false, false, amqp.Publishing{Body: []byte{0}}); err != nil {
+		return err
+	}
+	err := channel.TxRollback()
+	if errors.Is(err, amqp.ErrClosed) { // the broker refused the message before the rollback was sent
+		if reason, ok := <-closed; ok {
+			return reason
+		}
+	}
+	return err
+}
+
+func publishOn(ctx context.Context, channel *amqp.Channel, queue string, msg amqp.Publishing) error {
+	closed := channel.NotifyClose(make(chan *amqp.Error, 1))
 	returned := channel.NotifyReturn(make(chan amqp.Return, 1))
 	if err := channel.Confirm(false); err != nil {
 		return err
 	}
-	confirmation, err := channel.PublishWithDeferredConfirm("", queue, true, false, msg)
+	confirmation, err := channel.PublishWithDeferredConfirmWithContext(ctx, "", queue, true, false, msg)
 	if err != nil {
 		return err
 	}
-	if !confirmation.Wait() {
-		return fmt.Errorf("store a message in the queue %q: %w", queue, reason(broken, errRefused))
-	}
-	select { // a message without a queue is returned first, and confirmed then
-	case msg, ok := <-returned:
-		if ok {
-			return fmt.Errorf("store a message in the queue %q: it was returned: %s", queue, msg.ReplyText)
-		}
+	switch confirmed, err := confirmation.WaitContext(ctx); {
+	case err != nil:
+		return fmt.Errorf("no confirmation from the broker: %w", err)
+	case !confirmed:
+		return closeReason(closed, errRefused)
+	case len(returned) > 0: // an unroutable message is returned and then confirmed
+		return errReturned
 	default:
+		return nil
 	}
-	return nil
 }

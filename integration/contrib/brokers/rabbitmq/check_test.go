@@ -1,22 +1,27 @@
 package test
 
 import (
+	"testing"
+	"time"
+
 	amqp "github.com/rabbitmq/amqp091-go"
 	"github.com/stretchr/testify/require"
 
 	rabbitmqtx "github.com/txidem/txidem-go/contrib/rabbitmq"
+	"github.com/txidem/txidem-go/txidem"
 )
 
 // What would lose messages, or hold them up, is refused before the first message, with what to do about it.
-func testSettingsAreChecked(q *queue) {
-	q.t.Helper()
+func TestSettingsAreChecked(t *testing.T) {
+	t.Parallel()
+	q := newQueue(t, shared.Server(t))
 	handle, _ := script(nil)
 	recovering := func() (*amqp.Connection, error) {
 		return amqp.DialConfig(q.server.URL(), amqp.Config{Recovery: &amqp.Recovery{}})
 	}
-	closed := func() (*amqp.Connection, error) { return amqp.Dial("amqp://127.0.0.1:1") }
+	closed := func() (*amqp.Connection, error) { return amqp.Dial(q.server.URL() + "/missing") }
 	_, err := q.channel.QueueDeclare(q.name+".taken.txidem.5s", true, false, false, false, nil)
-	require.NoError(q.t, err)
+	require.NoError(t, err)
 	q.declare(q.name + ".taken")
 
 	for want, c := range map[string]struct {
@@ -26,6 +31,8 @@ func testSettingsAreChecked(q *queue) {
 	}{
 		"DeadLetter is empty":              {cfg: rabbitmqtx.Config{}},
 		"DeadLetter is the queue":          {cfg: rabbitmqtx.Config{DeadLetter: q.name}},
+		"DeadLetter is a delay queue":      {cfg: rabbitmqtx.Config{DeadLetter: q.name + ".txidem.60s"}},
+		"at most 24 hours":                 {cfg: rabbitmqtx.Config{DeadLetter: q.dead(), Backoff: txidem.Backoff{Max: 25 * time.Hour}}},
 		"Concurrency":                      {cfg: rabbitmqtx.Config{DeadLetter: q.dead(), Concurrency: -1}},
 		"Timeout":                          {cfg: rabbitmqtx.Config{DeadLetter: q.dead(), Timeout: -1}},
 		"GiveUpAfter":                      {cfg: rabbitmqtx.Config{DeadLetter: q.dead(), GiveUpAfter: -1}},
@@ -41,8 +48,8 @@ func testSettingsAreChecked(q *queue) {
 		if c.queue == "" {
 			c.queue = q.name
 		}
-		err := rabbitmqtx.Consume(q.t.Context(), c.dial, c.queue, handle, &c.cfg)
-		require.ErrorContains(q.t, err, want)
-		require.NotContains(q.t, err.Error(), "\n")
+		err := rabbitmqtx.Consume(t.Context(), c.dial, c.queue, handle, &c.cfg)
+		require.ErrorContains(t, err, want)
+		require.NotContains(t, err.Error(), "\n")
 	}
 }

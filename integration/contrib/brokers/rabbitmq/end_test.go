@@ -2,6 +2,7 @@ package test
 
 import (
 	"context"
+	"testing"
 	"time"
 
 	amqp "github.com/rabbitmq/amqp091-go"
@@ -12,8 +13,9 @@ import (
 )
 
 // When ctx ends, what is at work is finished, and the rest is left as it was: nothing lay in the client.
-func testDrain(q *queue) {
-	q.t.Helper()
+func TestDrain(t *testing.T) {
+	t.Parallel()
+	q := newQueue(t, shared.Server(t))
 	q.classic() // in a quorum queue a consumer counts as long as it has a message
 	atWork, finish := make(chan struct{}), make(chan struct{})
 	stop := q.consume(func(ctx context.Context, _ amqp.Delivery) error {
@@ -26,20 +28,21 @@ func testDrain(q *queue) {
 	<-atWork
 	ended := make(chan error)
 	go func() { ended <- stop() }()
-	await.Until(q.t, "no consumer", func() bool { return q.state(q.name).Consumers == 0 })
+	await.Until(t, "no consumer", func() bool { return q.state(q.name).Consumers == 0 })
 	close(finish)
-	require.NoError(q.t, <-ended)
+	require.NoError(t, <-ended)
 	msg, ok, err := q.channel.Get(q.name, true)
-	require.NoError(q.t, err)
-	require.True(q.t, ok)
-	require.Equal(q.t, "later", string(msg.Body))
-	require.False(q.t, msg.Redelivered)
+	require.NoError(t, err)
+	require.True(t, ok)
+	require.Equal(t, "later", string(msg.Body))
+	require.False(t, msg.Redelivered)
 	q.empty()
 }
 
 // A handler that hangs is told to end, and its message comes again.
-func testTimeout(q *queue) {
-	q.t.Helper()
+func TestTimeout(t *testing.T) {
+	t.Parallel()
+	q := newQueue(t, shared.Server(t))
 	ended := make(chan error, 2)
 	stop := q.consume(func(ctx context.Context, msg amqp.Delivery) error {
 		if msg.Headers[rabbitmqtx.HeaderTries] == nil {
@@ -49,40 +52,42 @@ func testTimeout(q *queue) {
 		return ctx.Err()
 	}, rabbitmqtx.Config{Timeout: 100 * time.Millisecond})
 	q.publish("{}")
-	require.ErrorIs(q.t, <-ended, context.DeadlineExceeded)
-	require.NoError(q.t, <-ended)
-	require.NoError(q.t, stop())
+	require.ErrorIs(t, <-ended, context.DeadlineExceeded)
+	require.NoError(t, <-ended)
+	require.NoError(t, stop())
 	q.empty()
 }
 
 // A queue that was deleted is consumed as soon as it is there again.
-func testQueueIsMadeAgain(q *queue) {
-	q.t.Helper()
+func TestQueueIsMadeAgain(t *testing.T) {
+	t.Parallel()
+	q := newQueue(t, shared.Server(t))
 	q.classic() // the consumers of a quorum queue may not be told when another one takes its place at once
 	handle, calls := script(nil)
 	stop := q.consume(handle, rabbitmqtx.Config{})
 	q.publish("{}")
 	<-calls
 	_, err := q.channel.QueueDelete(q.name, false, false, false)
-	require.NoError(q.t, err)
+	require.NoError(t, err)
 	_, err = q.channel.QueueDeclare(q.name, true, false, false, false, nil)
-	require.NoError(q.t, err)
+	require.NoError(t, err)
 	q.publish("{}")
 	<-calls
-	require.NoError(q.t, stop())
+	require.NoError(t, stop())
 	q.empty()
 }
 
 // An ack of the handler's own would come before COMMIT.
-func testHandlersDoNotAck(q *queue) {
-	q.t.Helper()
+func TestHandlersDoNotAck(t *testing.T) {
+	t.Parallel()
+	q := newQueue(t, shared.Server(t))
 	acked := make(chan error, 1)
 	stop := q.consume(func(_ context.Context, msg amqp.Delivery) error {
 		acked <- msg.Ack(false)
 		return nil
 	}, rabbitmqtx.Config{})
 	q.publish("{}")
-	require.ErrorIs(q.t, <-acked, amqp.ErrDeliveryNotInitialized)
-	require.NoError(q.t, stop())
+	require.ErrorIs(t, <-acked, amqp.ErrDeliveryNotInitialized)
+	require.NoError(t, stop())
 	q.empty()
 }

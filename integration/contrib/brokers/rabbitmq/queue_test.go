@@ -1,10 +1,12 @@
 package test
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"strings"
 	"testing"
+	"time"
 
 	amqp "github.com/rabbitmq/amqp091-go"
 	"github.com/stretchr/testify/require"
@@ -13,6 +15,7 @@ import (
 	"github.com/txidem/txidem-go/integration/contrib/brokers/internal/background"
 	"github.com/txidem/txidem-go/integration/harness/await"
 	"github.com/txidem/txidem-go/integration/harness/rabbitserver"
+	"github.com/txidem/txidem-go/txidem"
 )
 
 // queue is a quorum queue, with another one for dead letters.
@@ -23,6 +26,7 @@ type queue struct {
 	conn    *amqp.Connection
 	channel *amqp.Channel // for one goroutine
 	name    string
+	log     logBuffer // of the adapter
 }
 
 // newQueue makes a queue with the name of the test, which drops what was returned to it more than once.
@@ -38,12 +42,29 @@ func newQueue(t *testing.T, server *rabbitserver.Server) *queue {
 	require.NoError(t, q.channel.Confirm(false))
 	q.declare(q.name)
 	q.declare(q.dead())
+	t.Cleanup(func() {
+		if t.Failed() {
+			t.Logf("log of the adapter:\n%.4000s", q.log.String())
+		}
+	})
 	return q
 }
 
 func (q *queue) declare(name string) {
 	q.t.Helper()
-	args := amqp.Table{amqp.QueueTypeArg: amqp.QueueTypeQuorum, "x-delivery-limit": 1}
+	q.declareWith(name, amqp.Table{amqp.QueueTypeArg: amqp.QueueTypeQuorum, "x-delivery-limit": 1})
+}
+
+// replace deletes a queue and creates it with other arguments.
+func (q *queue) replace(name string, args amqp.Table) {
+	q.t.Helper()
+	_, err := q.channel.QueueDelete(name, false, false, false)
+	require.NoError(q.t, err)
+	q.declareWith(name, args)
+}
+
+func (q *queue) declareWith(name string, args amqp.Table) {
+	q.t.Helper()
 	_, err := q.channel.QueueDeclare(name, true, false, false, false, args)
 	require.NoError(q.t, err)
 }
@@ -75,10 +96,22 @@ func (q *queue) publishTo(exchange, key string, msg amqp.Publishing) {
 func (q *queue) consume(handle rabbitmqtx.Handler, cfg rabbitmqtx.Config) (stop func() error) {
 	q.t.Helper()
 	cfg.DeadLetter = q.dead()
-	cfg.Logger = slog.New(slog.DiscardHandler)
+	cfg.Backoff = cmp.Or(cfg.Backoff, txidem.Backoff{Initial: 10 * time.Millisecond, Max: time.Second})
+	cfg.Logger = slog.New(slog.NewTextHandler(&q.log, nil))
 	return background.Run(q.t, func(ctx context.Context) error {
 		return rabbitmqtx.Consume(ctx, q.dial, q.name, handle, &cfg)
 	})
+}
+
+// check returns the result of the adapter's start-up checks.
+func (q *queue) check() error {
+	handle, _ := script(nil)
+	return q.consume(handle, rabbitmqtx.Config{})()
+}
+
+func (q *queue) awaitConsumer() {
+	q.t.Helper()
+	await.Until(q.t, "a consumer", func() bool { return q.state(q.name).Consumers > 0 })
 }
 
 // lose has a worker of its own take a message and end without an answer.
@@ -86,6 +119,7 @@ func (q *queue) lose() {
 	q.t.Helper()
 	channel, err := q.conn.Channel()
 	require.NoError(q.t, err)
+	require.NoError(q.t, channel.Qos(1, 0, false))
 	messages, err := channel.Consume(q.name, "", false, false, false, false, nil)
 	require.NoError(q.t, err)
 	<-messages

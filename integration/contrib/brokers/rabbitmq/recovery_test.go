@@ -2,6 +2,7 @@ package test
 
 import (
 	"net"
+	"testing"
 	"time"
 
 	amqp "github.com/rabbitmq/amqp091-go"
@@ -12,8 +13,9 @@ import (
 
 // Why the adapter refuses a connection that recovers by itself: an ack that comes after the recovery is for whatever message
 // has the number now.
-func testRecoveryLosesMessages(q *queue) {
-	q.t.Helper()
+func TestRecoveryLosesMessages(t *testing.T) {
+	t.Parallel()
+	q := newQueue(t, shared.Server(t))
 	q.classic()
 	sockets := make(chan net.Conn, 10)
 	mayDial := make(chan struct{}, 1) // holds back the recovery until another consumer has the message
@@ -29,29 +31,29 @@ func testRecoveryLosesMessages(q *queue) {
 			ReconnectionConfig: &amqp.ReconnectionConfig{MaxRetryCount: 10, RetryInterval: 100 * time.Millisecond},
 		},
 	})
-	require.NoError(q.t, err)
+	require.NoError(t, err)
 	channel, err := conn.Channel()
-	require.NoError(q.t, err)
-	require.NoError(q.t, channel.Qos(1, 0, false))
+	require.NoError(t, err)
+	require.NoError(t, channel.Qos(1, 0, false))
 	messages, err := channel.Consume(q.name, "", false, false, false, false, nil)
-	require.NoError(q.t, err)
+	require.NoError(t, err)
 
 	q.publish("slow")
 	slow := <-messages
-	require.NoError(q.t, (<-sockets).Close())
-	await.Until(q.t, "a redelivery to somebody else", func() bool {
+	require.NoError(t, (<-sockets).Close())
+	await.Until(t, "a redelivery to somebody else", func() bool {
 		msg, ok, err := q.channel.Get(q.name, false)
-		require.NoError(q.t, err)
+		require.NoError(t, err)
 		if ok {
-			require.NoError(q.t, msg.Ack(false))
+			require.NoError(t, msg.Ack(false))
 		}
 		return ok
 	})
 	close(mayDial)
 	q.publish("lost")
-	require.Equal(q.t, "lost", string((<-messages).Body))
-	require.NoError(q.t, slow.Ack(false))
-	require.NoError(q.t, conn.Close()) // the worker dies before it has processed the second message
-	await.Until(q.t, "no consumer", func() bool { return q.state(q.name).Consumers == 0 })
-	require.Zero(q.t, q.state(q.name).Messages, "it would be back by now")
+	require.Equal(t, "lost", string((<-messages).Body))
+	require.NoError(t, slow.Ack(false))
+	require.NoError(t, conn.Close()) // the worker dies before it has processed the second message
+	await.Until(t, "no consumer", func() bool { return q.state(q.name).Consumers == 0 })
+	require.Zero(t, q.state(q.name).Messages, "it would be back by now")
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"sync/atomic"
+	"testing"
 	"time"
 
 	amqp "github.com/rabbitmq/amqp091-go"
@@ -29,30 +30,32 @@ func script(results ...error) (rabbitmqtx.Handler, <-chan amqp.Delivery) {
 var errNotYet = errors.New("not yet")
 
 // A failed message is retried after a delay, not in a hot loop.
-func testHotLoop(q *queue) {
-	q.t.Helper()
+func TestHotLoop(t *testing.T) {
+	t.Parallel()
+	q := newQueue(t, shared.Server(t))
 	q.classic()
 	q.publish("{}")
 	channel, err := q.conn.Channel()
-	require.NoError(q.t, err)
+	require.NoError(t, err)
 	messages, err := channel.Consume(q.name, "", false, false, false, false, nil)
-	require.NoError(q.t, err)
+	require.NoError(t, err)
 	for range 100 { // in no time, without the adapter
-		require.NoError(q.t, (<-messages).Nack(false, true))
+		require.NoError(t, (<-messages).Nack(false, true))
 	}
-	require.NoError(q.t, channel.Close())
+	require.NoError(t, channel.Close())
 
 	var handler flaky.Handler[amqp.Delivery]
-	stop := q.consume(handler.Handle, rabbitmqtx.Config{})
-	await.Until(q.t, "a successful retry", handler.Succeeded)
-	require.NoError(q.t, stop())
-	handler.RequireBackoff(q.t)
+	stop := q.consume(handler.Handle, rabbitmqtx.Config{Backoff: txidem.Backoff{Max: time.Minute}})
+	await.Until(t, "a successful retry", handler.Succeeded)
+	require.NoError(t, stop())
+	handler.RequireBackoff(t)
 	q.empty()
 }
 
 // Copies in flight use up neither GiveUpAfter nor the queue's delivery limit.
-func testCopiesInFlight(q *queue) {
-	q.t.Helper()
+func TestCopiesInFlight(t *testing.T) {
+	t.Parallel()
+	q := newQueue(t, shared.Server(t))
 	q.publish("{}")
 	inFlight := &txidem.InFlightError{Wait: time.Second}
 	handle, calls := script(inFlight, inFlight, errNotYet, nil)
@@ -60,42 +63,45 @@ func testCopiesInFlight(q *queue) {
 	for range 4 {
 		<-calls
 	}
-	require.NoError(q.t, stop())
+	require.NoError(t, stop())
 	q.empty()
 }
 
 // A message whose worker ended is processed by another one, a little later.
-func testWorkersEnd(q *queue) {
-	q.t.Helper()
+func TestWorkersEnd(t *testing.T) {
+	t.Parallel()
+	q := newQueue(t, shared.Server(t))
 	q.publish("{}")
 	q.lose()
 	handle, calls := script(nil)
 	stop := q.consume(handle, rabbitmqtx.Config{GiveUpAfter: 2})
-	require.EqualValues(q.t, 1, (<-calls).Headers[rabbitmqtx.HeaderTries])
-	require.NoError(q.t, stop())
+	require.EqualValues(t, 1, (<-calls).Headers[rabbitmqtx.HeaderTries])
+	require.NoError(t, stop())
 	q.empty()
 }
 
 // A classic queue does not say how often a message was delivered, and after a crash of the broker it says of all of them
 // that they were.
-func testClassicQueue(q *queue) {
-	q.t.Helper()
+func TestClassicQueue(t *testing.T) {
+	t.Parallel()
+	q := newQueue(t, shared.Server(t))
 	q.classic()
 	q.publish("{}")
 	q.lose()
 	handle, calls := script(nil)
 	stop := q.consume(handle, rabbitmqtx.Config{GiveUpAfter: 1})
 	msg := <-calls
-	require.True(q.t, msg.Redelivered)
-	require.Nil(q.t, msg.Headers[rabbitmqtx.HeaderTries])
-	require.NoError(q.t, stop())
+	require.True(t, msg.Redelivered)
+	require.Nil(t, msg.Headers[rabbitmqtx.HeaderTries])
+	require.NoError(t, stop())
 	q.empty()
 }
 
 // A message that breaks the connection each time is parked in the end. The queue alone would drop it: it was returned more
 // often than its delivery limit says.
-func testWorkersEndAgain(q *queue) {
-	q.t.Helper()
+func TestWorkersEndAgain(t *testing.T) {
+	t.Parallel()
+	q := newQueue(t, shared.Server(t))
 	conns := make(chan *amqp.Connection, 100)
 	q.dial = func() (*amqp.Connection, error) {
 		conn, err := q.server.Dial()
@@ -111,16 +117,17 @@ func testWorkersEndAgain(q *queue) {
 		return nil
 	}, rabbitmqtx.Config{GiveUpAfter: 3})
 	q.publish("{}")
-	require.Contains(q.t, q.letter().Headers[rabbitmqtx.HeaderError], "never answered")
-	require.NoError(q.t, stop())
-	require.EqualValues(q.t, 3, calls.Load())
+	require.Contains(t, q.letter().Headers[rabbitmqtx.HeaderError], "without an ack")
+	require.NoError(t, stop())
+	require.EqualValues(t, 3, calls.Load())
 	q.empty()
 }
 
 // A message that was put off looks as it did before, whatever it says to the broker.
-func testPutOff(q *queue) {
-	q.t.Helper()
-	require.NoError(q.t, q.channel.QueueBind(q.name, q.name+".eu", "amq.topic", false, nil))
+func TestPutOff(t *testing.T) {
+	t.Parallel()
+	q := newQueue(t, shared.Server(t))
+	require.NoError(t, q.channel.QueueBind(q.name, q.name+".eu", "amq.topic", false, nil))
 	sent := amqp.Publishing{
 		Headers: amqp.Table{
 			"tenant":  "acme",
@@ -138,23 +145,24 @@ func testPutOff(q *queue) {
 	first := <-calls
 	<-calls
 	third := <-calls
-	require.NoError(q.t, stop())
+	require.NoError(t, stop())
 	q.empty()
 
-	require.Equal(q.t, "acme", third.Headers["tenant"])
-	require.Equal(q.t, "EUR", third.Headers["CCY"])
-	require.Equal(q.t, first.Exchange, third.Exchange)
-	require.Equal(q.t, first.RoutingKey, third.RoutingKey)
-	require.EqualValues(q.t, 2, third.Headers[rabbitmqtx.HeaderTries])
+	require.Equal(t, "acme", third.Headers["tenant"])
+	require.Equal(t, "EUR", third.Headers["CCY"])
+	require.Equal(t, first.Exchange, third.Exchange)
+	require.Equal(t, first.RoutingKey, third.RoutingKey)
+	require.EqualValues(t, 2, third.Headers[rabbitmqtx.HeaderTries])
 	first.Headers, third.Headers = nil, nil
 	first.DeliveryTag, third.DeliveryTag = 0, 0
 	first.UserId, first.Expiration, first.DeliveryMode = "", "", amqp.Persistent
-	require.Equal(q.t, first, third)
+	require.Equal(t, first, third)
 }
 
 // Queues for delays that somebody has deleted are made again.
-func testDelaysAreDeleted(q *queue) {
-	q.t.Helper()
+func TestDelaysAreDeleted(t *testing.T) {
+	t.Parallel()
+	q := newQueue(t, shared.Server(t))
 	handle, calls := script(errNotYet, nil)
 	entered := make(chan struct{})
 	stop := q.consume(func(ctx context.Context, msg amqp.Delivery) error {
@@ -165,12 +173,12 @@ func testDelaysAreDeleted(q *queue) {
 	q.publish("{}")
 	<-entered
 	_, err := q.channel.QueueDelete(q.name+".txidem.1s", false, false, false)
-	require.NoError(q.t, err)
+	require.NoError(t, err)
 	entered <- struct{}{}
 	<-calls
 	<-entered
 	entered <- struct{}{}
 	<-calls
-	require.NoError(q.t, stop())
+	require.NoError(t, stop())
 	q.empty()
 }

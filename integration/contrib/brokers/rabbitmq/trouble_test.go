@@ -2,7 +2,6 @@ package test
 
 import (
 	"context"
-	"strings"
 	"testing"
 	"time"
 
@@ -13,6 +12,7 @@ import (
 	"github.com/txidem/txidem-go/integration/harness/await"
 	"github.com/txidem/txidem-go/integration/harness/need"
 	"github.com/txidem/txidem-go/integration/harness/rabbitserver"
+	"github.com/txidem/txidem-go/txidem"
 )
 
 // The tests that change the server's settings have one of their own, one after the other.
@@ -21,12 +21,13 @@ func TestTrouble(t *testing.T) {
 	need.FullRun(t)
 	server := rabbitserver.Start(t)
 	t.Run("Alarm", func(t *testing.T) { testAlarm(newQueue(t, server)) })
-	t.Run("Rights", func(t *testing.T) { testRights(newQueue(t, server)) })
+	t.Run("AlarmAfterCrash", func(t *testing.T) { testAlarmAfterCrash(newQueue(t, server)) })
+	t.Run("LongPause", func(t *testing.T) { testLongPause(newQueue(t, server)) })
 	t.Run("ConsumerTimeout", func(t *testing.T) { testConsumerTimeout(newQueue(t, server)) })
 }
 
 // While the broker takes no messages, for want of memory, those that succeed are acked all the same, which makes room. One
-// that fails is kept until the broker takes it.
+// that fails is retried in the process, and no duplicate of it appears afterwards.
 func testAlarm(q *queue) {
 	q.t.Helper()
 	q.publish("fails")
@@ -39,10 +40,10 @@ func testAlarm(q *queue) {
 		conns <- conn
 		return conn, err
 	}
-	q.server.Control("set_vm_memory_high_watermark", "absolute", "1")
 	handle, calls := script(errNotYet, nil)
-	finish := make(chan struct{}, 2)
+	raised, finish := make(chan struct{}), make(chan struct{}, 2)
 	stop := q.consume(func(ctx context.Context, msg amqp.Delivery) error {
+		<-raised
 		if string(msg.Body) == "fails" {
 			<-finish
 			return handle(ctx, msg)
@@ -51,6 +52,9 @@ func testAlarm(q *queue) {
 	}, rabbitmqtx.Config{Concurrency: 2})
 	<-conns
 	blocked := (<-conns).NotifyBlocked(make(chan amqp.Blocking, 10))
+	q.awaitConsumer()
+	q.server.Control("set_vm_memory_high_watermark", "absolute", "1")
+	close(raised)
 	finish <- struct{}{}
 	<-calls
 	require.True(q.t, (<-blocked).Active)
@@ -60,6 +64,27 @@ func testAlarm(q *queue) {
 	<-calls
 	require.NoError(q.t, stop())
 	q.empty()
+}
+
+// During an alarm, neither a redelivered message nor failing ones stop a single handler, and shutdown does not wait for it.
+func testAlarmAfterCrash(q *queue) {
+	q.t.Helper()
+	const healthy = 50
+	q.publish("healthy")
+	q.lose()
+	q.publish("fails")
+	q.publish("poison")
+	for range healthy - 1 {
+		q.publish("healthy")
+	}
+	q.server.Control("set_vm_memory_high_watermark", "absolute", "1")
+	defer q.server.Control("set_vm_memory_high_watermark", "0.9")
+	var handler byBody
+	stop := q.consume(handler.handle, rabbitmqtx.Config{})
+	await.Until(q.t, "the healthy messages", func() bool { return handler.succeeded.Load() == healthy })
+	require.NoError(q.t, stop())
+	require.Contains(q.t, q.log.String(), "low on memory")
+	await.Until(q.t, "the failed messages in the queue", func() bool { return q.state(q.name).Messages == 2 })
 }
 
 // The message of a handler that hangs, whatever its context says, goes to somebody else after the broker's consumer_timeout.
@@ -84,23 +109,21 @@ func testConsumerTimeout(q *queue) {
 	q.empty()
 }
 
-// The rights that the README names are enough to process, to put off and to park.
-func testRights(q *queue) {
+// A pause that lasts several times consumer_timeout spends neither GiveUpAfter nor the delivery limit.
+func testLongPause(q *queue) {
 	q.t.Helper()
-	q.server.Control("add_user", "worker", "secret")
-	q.server.Control("set_permissions", "worker",
-		`^`+q.name+`\.txidem\.`, `^amq\.default$`, `^`+q.name+`($|\.txidem\.)`)
-	q.dial = func() (*amqp.Connection, error) {
-		return amqp.Dial(strings.Replace(q.server.URL(), "guest:guest", "worker:secret", 1))
-	}
-	handle, calls := script(nil, errNotYet, errRefused)
-	stop := q.consume(handle, rabbitmqtx.Config{})
+	q.server.Control("eval", `application:set_env(rabbit, consumer_timeout, 6000),
+		application:set_env(rabbit, channel_tick_interval, 500).`)
 	q.publish("1")
 	q.publish("2")
-	for range 3 {
-		<-calls
-	}
-	q.letter()
+	o := newOutage()
+	stop := q.consume(o.handle, rabbitmqtx.Config{
+		GiveUpAfter: 1, Timeout: time.Second, Backoff: txidem.Backoff{Max: 200 * time.Millisecond},
+	})
+	o.awaitFailures(q.t, 130)
+	o.ended.Store(true)
+	require.NotEqual(q.t, await.Receive(q.t, "a message", o.bodies), await.Receive(q.t, "the other message", o.bodies))
 	require.NoError(q.t, stop())
+	require.NotContains(q.t, q.log.String(), "PRECONDITION_FAILED")
 	q.empty()
 }
