@@ -55,7 +55,7 @@ func Of(err error) Class {
 		return Program
 	case errors.Is(err, ErrOutage), pgerr.OfConnecting(err):
 		return Outage
-	case errors.Is(err, errSystem), handlertx.IsSetup(err), pgerr.Away(err), pgerr.CannotWrite(err):
+	case errors.Is(err, errSystem), handlertx.IsSetup(err), pgerr.Away(err), pgerr.CannotWrite(err), pgerr.TableLocked(err):
 		return System
 	case pgerr.OfSchema(err):
 		return Program

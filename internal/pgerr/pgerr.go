@@ -200,6 +200,12 @@ func OnTable(err error) bool {
 	return errors.As(err, &pgErr) && pgErr.Where == ""
 }
 
+// TableLocked reports whether lock_timeout ended a wait for a table, as during a migration. NOWAIT has the same SQLSTATE.
+func TableLocked(err error) bool {
+	var pgErr *pgconn.PgError
+	return errors.As(err, &pgErr) && pgErr.Code == LockNotAvailable && pgErr.Routine == "ProcessInterrupts" && OnTable(err)
+}
+
 // Unsent reports whether pgx refused a batch before any statement of it was run: it could not prepare or encode one.
 func Unsent(err error) bool {
 	var unsent pgx.ErrPreprocessingBatch
