@@ -14,5 +14,5 @@
 //  4. A test that calls run with the two.
 //  5. The adapter and the broker's client in integration/contrib/go.mod, and the adapter in go.work.
 //
-// Tests of one adapter alone are in a folder of its own, such as nats.
+// Each adapter also has a package of its own, such as nats, whose TestPolicy runs internal/suite.
 package brokers

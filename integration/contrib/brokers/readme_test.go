@@ -13,7 +13,7 @@ func TestReadmes(t *testing.T) {
 		t.Run(adapter, func(t *testing.T) {
 			t.Parallel()
 			folder := "../../../contrib/" + adapter + "/"
-			readme.RequireIn(t, readme.Blocks(t, folder+"README.md", "diff"), folder+"example_test.go")
+			readme.RequireIn(t, readme.Blocks(t, folder+"README.md", "diff", "go"), folder+"example_test.go")
 		})
 	}
 }
