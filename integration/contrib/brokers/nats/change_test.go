@@ -14,6 +14,7 @@ import (
 
 	natstx "github.com/txidem/txidem-go/contrib/nats"
 	"github.com/txidem/txidem-go/integration/harness/await"
+	"github.com/txidem/txidem-go/integration/harness/need"
 	"github.com/txidem/txidem-go/txidem"
 )
 
@@ -102,6 +103,7 @@ func TestDeadLetterStreamRecreated(t *testing.T) {
 // Pull requests to a dead server only time out, so the adapter has to report the lost connection itself.
 func TestServerRestart(t *testing.T) {
 	t.Parallel()
+	need.FullRun(t)
 	q := newQueue(t, jetstream.ConsumerConfig{})
 	q.js = q.connect(nats.MaxReconnects(-1), nats.ReconnectWait(20*time.Millisecond))
 	var health txidem.Health
@@ -113,4 +115,18 @@ func TestServerRestart(t *testing.T) {
 	q.publish("{}")
 	q.settled()
 	require.NoError(t, health.Err())
+}
+
+func TestShutdownWithoutServer(t *testing.T) {
+	t.Parallel()
+	need.FullRun(t)
+	q := newQueue(t, jetstream.ConsumerConfig{})
+	q.js = q.connect(nats.MaxReconnects(-1), nats.ReconnectWait(20*time.Millisecond))
+	w, release := q.block(refuse)
+	q.server.Kill()
+	release()
+	require.NoError(t, w.stop())
+	require.Contains(t, w.logged(), "dead letter not stored")
+	q.server.Restart()
+	require.Zero(t, q.info().AckFloor.Stream)
 }

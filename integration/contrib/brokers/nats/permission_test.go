@@ -98,3 +98,14 @@ func TestUnrelatedViolation(t *testing.T) {
 	require.ErrorIs(t, js.Conn().LastError(), nats.ErrPermissionViolation)
 	require.Empty(t, w.ended)
 }
+
+func TestOldLetterLookupDenied(t *testing.T) {
+	t.Parallel()
+	q, js := restricted(t)
+	q.publishWith("{}", withID("c-1"))
+	q.publishWith("{}", q.oldLetter(1))
+	q.publishWith("{}", q.oldLetter(2))
+	w := q.work(js, accept)
+	q.settled()
+	require.Regexp(t, "original Nats-Msg-Id.*STREAM.MSG.GET.CHARGES", w.logged())
+}

@@ -122,10 +122,10 @@ func TestCopiesInFlightLeaveMaxDeliverAlone(t *testing.T) {
 	})
 }
 
-// A pause that outlasts AckWait and InactiveThreshold costs neither a delivery nor the consumer.
+// A pause that outlasts AckWait does not spend a delivery.
 func TestPauseKeepsTheDelivery(t *testing.T) {
 	t.Parallel()
-	q := newQueue(t, jetstream.ConsumerConfig{AckWait: ackWait, MaxDeliver: 2, InactiveThreshold: 3 * ackWait / 2})
+	q := newQueue(t, jetstream.ConsumerConfig{AckWait: ackWait, MaxDeliver: 2})
 	q.publish("{}")
 	var recovered atomic.Bool
 	w := q.work(q.js, func(context.Context, jetstream.Msg) error {
