@@ -46,7 +46,8 @@ func checkConsumer(s jetstream.ConsumerConfig, giveUpAfter int) error {
 // checkCapacity runs only at start, so that an operator can throttle a running consumer.
 func checkCapacity(ctx context.Context, s jetstream.ConsumerConfig, policy *consume.Consumer) error {
 	if s.MaxAckPending > 0 && s.MaxAckPending < policy.Concurrency {
-		return fmt.Errorf("MaxAckPending %d is less than Concurrency (%d): raise it; 1000 is usual", s.MaxAckPending, policy.Concurrency)
+		return fmt.Errorf("MaxAckPending %d is less than Concurrency (%d): raise it; 1000 is usual",
+			s.MaxAckPending, policy.Concurrency)
 	}
 	if s.MaxAckPending > 0 && s.MaxAckPending < consume.MaxSuspects {
 		policy.Log(ctx, slog.LevelWarn, "MaxAckPending is low; a short run of misuse or schema errors can pause the consumer",
@@ -70,7 +71,8 @@ func checkKeeps(s *jetstream.StreamConfig) error {
 	case evicts(s):
 		return errors.New("DiscardOld deletes dead letters at MaxMsgs or MaxBytes: set DiscardNew")
 	case s.MaxAge > 0 && s.MaxAge < minLetterAge:
-		return fmt.Errorf("MaxAge %s deletes dead letters before anyone sees them: remove it, or set at least %s", s.MaxAge, minLetterAge)
+		return fmt.Errorf("MaxAge %s deletes dead letters before anyone sees them: remove it, or set at least %s",
+			s.MaxAge, minLetterAge)
 	default:
 		return nil
 	}
@@ -78,7 +80,8 @@ func checkKeeps(s *jetstream.StreamConfig) error {
 
 // evicts reports whether a stream deletes messages to make room for new ones.
 func evicts(s *jetstream.StreamConfig) bool {
-	return s.Discard == jetstream.DiscardOld && (s.MaxMsgs > 0 || s.MaxBytes > 0) || s.MaxMsgsPerSubject > 0 && !s.DiscardNewPerSubject
+	return s.Discard == jetstream.DiscardOld && (s.MaxMsgs > 0 || s.MaxBytes > 0) ||
+		s.MaxMsgsPerSubject > 0 && !s.DiscardNewPerSubject
 }
 
 // checkAgainstSource rejects a dead-letter stream that is less durable than the source, or accepts only smaller messages.
@@ -89,7 +92,8 @@ func checkAgainstSource(dead, source *jetstream.StreamConfig, maxPayload int64) 
 	}
 	switch {
 	case dead.MaxMsgSize > 0 && int64(dead.MaxMsgSize) < largest:
-		return fmt.Errorf("MaxMsgSize %d is less than the %d bytes that the source accepts: remove or raise it", dead.MaxMsgSize, largest)
+		return fmt.Errorf("MaxMsgSize %d is less than the %d bytes that the source accepts: remove or raise it",
+			dead.MaxMsgSize, largest)
 	case source.Storage == jetstream.MemoryStorage:
 		return nil
 	case dead.Storage == jetstream.MemoryStorage:

@@ -102,7 +102,7 @@ func TestUnrelatedViolation(t *testing.T) {
 func TestOldLetterLookupDenied(t *testing.T) {
 	t.Parallel()
 	q, js := restricted(t)
-	q.publishWith("{}", withID("c-1"))
+	q.publishWith("{}", withID("c-7"))
 	q.publishWith("{}", q.oldLetter(1))
 	q.publishWith("{}", q.oldLetter(2))
 	w := q.work(js, accept)
