@@ -8,6 +8,8 @@ import (
 	"go.opentelemetry.io/otel/propagation"
 	semconv "go.opentelemetry.io/otel/semconv/v1.43.0"
 	"go.opentelemetry.io/otel/trace"
+
+	"github.com/txidem/txidem-go/txidem"
 )
 
 // origin is where the messages of the next delivery come from.
@@ -27,6 +29,16 @@ func originOf(ctx context.Context) origin {
 	return origin{}
 }
 
+// fromHeaders applies From to the headers that an adapter put in ctx. It does nothing inside a delivery, or if the program
+// has named the producer itself.
+func (t *Telemetry) fromHeaders(ctx context.Context) context.Context {
+	headers := txidem.HeadersFrom(ctx)
+	if len(headers) == 0 || ctx.Value(deliveryKey{}) != nil || trace.SpanContextFromContext(ctx).IsRemote() {
+		return ctx
+	}
+	return t.From(ctx, headers)
+}
+
 // From returns a context for the delivery of a message with these headers, or of a batch:
 //
 //	err := handle(telemetry.From(ctx, propagation.MapCarrier(m.Headers)), m)
@@ -34,6 +46,8 @@ func originOf(ctx context.Context) origin {
 // The delivery's span is linked to the producer's. It is a child of it too, and so in the producer's trace, unless ctx has a
 // span already, such as that of the broker's client, or there are several messages. Headers without a producer, and those of
 // a kind that [Config.Propagator] does not read, change nothing.
+//
+// From is not needed when ctx has [txidem.HeadersFrom], as it does in the JSON handlers of the broker adapters.
 func (t *Telemetry) From(ctx context.Context, headers ...propagation.TextMapCarrier) context.Context {
 	around := trace.SpanFromContext(ctx)
 	from := &origin{}

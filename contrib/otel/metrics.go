@@ -33,10 +33,11 @@ type metrics struct {
 	sweeps     metric.Int64Counter
 	swept      metric.Int64Counter
 	sets       *sets
+	consumers  *consumerMetrics
 }
 
 func newMetrics(m metric.Meter) (made metrics, err error) {
-	var errs [5]error
+	var errs [6]error
 	made.deliveries, errs[0] = m.Float64Histogram("txidem.delivery.duration", metric.WithUnit("s"), buckets,
 		metric.WithDescription("Time from the start of a message's delivery to its result, all attempts included."))
 	made.steps, errs[1] = m.Float64Histogram("txidem.step.duration", metric.WithUnit("s"), buckets,
@@ -47,6 +48,7 @@ func newMetrics(m metric.Meter) (made metrics, err error) {
 		metric.WithDescription("Sweeps that have ended."))
 	made.swept, errs[4] = m.Int64Counter("txidem.sweep.records", metric.WithUnit("{record}"),
 		metric.WithDescription("Expired records that were removed."))
+	made.consumers, errs[5] = newConsumerMetrics(m)
 	made.sets = &sets{made: map[labels]metric.MeasurementOption{}}
 	return made, errors.Join(errs[:]...)
 }

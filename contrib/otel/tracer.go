@@ -27,6 +27,7 @@ type delivery struct {
 
 // Tracer makes the spans of deliveries, and measures their steps. It is for txidem.Config.Tracer.
 func (t *Telemetry) Tracer(ctx context.Context, s txidem.Step) (context.Context, func(txidem.Outcome, error)) {
+	ctx = t.fromHeaders(ctx)
 	if s.Kind == txidem.StepDelivery {
 		return t.deliver(ctx, s)
 	}

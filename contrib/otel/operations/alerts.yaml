@@ -99,3 +99,50 @@ groups:
             Expired records stay, and the table grows; deliveries are not affected. See txidem_sweeps_total by error_type:
             42501 means that the role lacks DELETE or UPDATE on the table. Without an error, no instance runs
             Guard.RunSweeper any more, or it is run less often than once a day: then this alert needs a longer time.
+
+      - alert: TxidemConsumerPaused
+        expr: sum by (txidem_broker, txidem_source) (txidem_consumer_paused) > 0
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.txidem_source }}: consumption is paused"
+          description: >-
+            The "consumer paused" log entry has the error and its cause. For unavailable, restore the database or dependency.
+            For handler, roll back the release or apply its migration. For broker, check the connection and permissions. For
+            backlog, look for failing retries or dead letters. The consumer resumes without a restart.
+
+      - alert: TxidemDeadLetters
+        expr: |
+          sum by (txidem_broker, txidem_source, txidem_cause) (increase(txidem_consumer_dead_letters_total[15m])) > 0
+          or sum by (txidem_broker, txidem_source, txidem_cause) (
+            txidem_consumer_dead_letters_total unless txidem_consumer_dead_letters_total offset 15m) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.txidem_source }}: messages were dead-lettered ({{ $labels.txidem_cause }})"
+          description: >-
+            Each dead letter carries its reason. Fix the producer or the handler, then send the messages back as the adapter's
+            README describes.
+
+      - alert: TxidemDeadLettersNotStored
+        expr: sum by (txidem_broker, txidem_source) (rate(txidem_consumer_dead_letter_failures_total[5m])) > 0
+        for: 10m
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.txidem_source }}: dead letters cannot be stored"
+          description: >-
+            The messages stay unacknowledged and may block others. The "dead letter not stored" log entry has the broker's
+            error. Check that the destination exists, has room and is writable.
+
+      - alert: TxidemRetriesPersist
+        expr: sum by (txidem_broker, txidem_source) (rate(txidem_consumer_retries_total[5m])) > 0
+        for: 1h
+        labels:
+          severity: info
+        annotations:
+          summary: "{{ $labels.txidem_source }}: messages have been retried continuously for an hour"
+          description: >-
+            Look for "message failed; retrying" in the log. If one message keeps failing, set GiveUpAfter or return
+            txidem.Permanent. If occasional retries are normal for this source, raise the threshold.

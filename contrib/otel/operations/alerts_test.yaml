@@ -93,3 +93,50 @@ tests:
         eval_time: 32h
         exp_samples:
           - {labels: '{alertname="TxidemSweeperStopped"}', value: 1}
+
+  - name: the first dead letter fires, even before the first scrape or after a restart
+    interval: 1m
+    input_series:
+      - series: txidem_consumer_dead_letters_total{txidem_source="none"}
+        values: _x30 0x60
+      - series: txidem_consumer_dead_letters_total{txidem_source="running"}
+        values: 0x29 1x60
+      - series: txidem_consumer_dead_letters_total{txidem_source="unscraped"}
+        values: _x30 1x60
+      - series: txidem_consumer_dead_letters_total{txidem_source="restarted"}
+        values: 5x29 1x60
+    promql_expr_test:
+      - {expr: ALERTS, eval_time: 29m}
+      - expr: count by (txidem_source) (ALERTS{alertname="TxidemDeadLetters",alertstate="firing"})
+        eval_time: 30m
+        exp_samples:
+          - {labels: '{txidem_source="running"}', value: 1}
+          - {labels: '{txidem_source="unscraped"}', value: 1}
+          - {labels: '{txidem_source="restarted"}', value: 1}
+      - {expr: ALERTS, eval_time: 50m}
+
+  - name: lasting consumer problems fire, and brief ones do not
+    interval: 1m
+    input_series:
+      - series: txidem_consumer_paused{txidem_source="lasting",txidem_cause="unavailable"}
+        values: 1x68 0x30
+      - series: txidem_consumer_paused{txidem_source="lasting",txidem_cause="handler"}
+        values: 0x68 1x10 0x20
+      - series: txidem_consumer_retries_total{txidem_source="lasting"}
+        values: 0+1x80 80x20
+      - series: txidem_consumer_dead_letter_failures_total{txidem_source="lasting"}
+        values: 0+1x80 80x20
+      - series: txidem_consumer_paused{txidem_source="brief",txidem_cause="unavailable"}
+        values: 0x68 1 1 0x30
+      - series: txidem_consumer_retries_total{txidem_source="brief"}
+        values: 0x66 50x30
+      - series: txidem_consumer_dead_letter_failures_total{txidem_source="brief"}
+        values: 0x66 1x30
+    promql_expr_test:
+      - expr: count by (alertname, txidem_source) (ALERTS{alertstate="firing"})
+        eval_time: 70m
+        exp_samples:
+          - {labels: '{alertname="TxidemConsumerPaused",txidem_source="lasting"}', value: 1}
+          - {labels: '{alertname="TxidemRetriesPersist",txidem_source="lasting"}', value: 1}
+          - {labels: '{alertname="TxidemDeadLettersNotStored",txidem_source="lasting"}', value: 1}
+      - {expr: ALERTS, eval_time: 90m}
