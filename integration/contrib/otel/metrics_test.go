@@ -96,7 +96,11 @@ func TestMetricsAreBounded(t *testing.T) {
 
 // seriesOf returns the names and labels of all series that a handler serves.
 func seriesOf(h http.Handler) []string {
-	answer := httptest.NewRecorder()
-	h.ServeHTTP(answer, httptest.NewRequest(http.MethodGet, "/metrics", nil))
-	return regexp.MustCompile(`(?m)^txidem[^ ]*`).FindAllString(answer.Body.String(), -1)
+	return regexp.MustCompile(`(?m)^txidem[^ ]*`).FindAllString(scrape(h), -1)
+}
+
+func scrape(h http.Handler) string {
+	response := httptest.NewRecorder()
+	h.ServeHTTP(response, httptest.NewRequest(http.MethodGet, "/metrics", nil))
+	return response.Body.String()
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/txidem/txidem-go/integration/harness/await"
 	"github.com/txidem/txidem-go/integration/harness/need"
 )
 
@@ -35,10 +36,20 @@ func TestDashboard(t *testing.T) {
 	t.Cleanup(metrics.Close)
 	s := newShop(t, telemetry, patient) // so that there are claims of more than a second
 	p := startPrometheus(t, program, metrics.Listener.Addr().String())
+	other := newShop(t, telemetry) // s drops packets
+	failing, paused, undeliverable := other.consume(telemetry), other.consume(telemetry), other.consume(telemetry)
+	failing.publish("the only undecodable dead letter", nil)
+	paused.publish(`{"id":"outage"}`, nil)
+	undeliverable.publish(`{"id":"a"}`, nil)
+	await.Until(t, "a running consumer", func() bool { return undeliverable.handled.Load() > 0 })
+	require.NoError(t, undeliverable.js.DeleteStream(t.Context(), "dead"))
+	undeliverable.publish("", nil)
 	queries := dashboardQueries(t)
 	require.NotEmpty(t, queries)
+	queries = append(queries, `ALERTS{alertname="TxidemDeadLetters",alertstate="firing",txidem_cause="undecodable"}`)
 	for round := 0; len(queries) > 0; round++ {
 		require.Less(t, round, 30, "without data: %q", queries)
+		failing.publish(`{"id":"failing"}`, nil)
 		s.everything(telemetry, round)
 		queries = slices.DeleteFunc(queries, p.hasData)
 	}
@@ -54,7 +65,7 @@ func dashboardQueries(t *testing.T) []string {
 		Panels []struct{ Targets []struct{ Expr string } }
 	}
 	require.NoError(t, json.Unmarshal(text, &dashboard))
-	values := strings.NewReplacer("$consumer", ".*", "$__rate_interval", "60s")
+	values := strings.NewReplacer("$consumer", ".*", "$source", ".*", "$__rate_interval", "60s")
 	var queries []string
 	for _, panel := range dashboard.Panels {
 		for _, target := range panel.Targets {

@@ -1,6 +1,7 @@
 package otel
 
 import (
+	"net/http"
 	"regexp"
 	"strings"
 	"testing"
@@ -24,13 +25,19 @@ func TestReadme(t *testing.T) {
 	text := readme.Read(t, file)
 	telemetry, handler := scraped(t)
 	newShop(t, telemetry, patient).everything(telemetry, 1)
+	requireDocumented(t, handler)
+	alerts := readme.Read(t, "../../../contrib/otel/operations/alerts.yaml")
+	for _, alert := range regexp.MustCompile(`alert: (\w+)`).FindAllStringSubmatch(alerts, -1) {
+		require.Contains(t, text, "`"+alert[1]+"`")
+	}
+}
+
+func requireDocumented(t *testing.T, handler http.Handler) {
+	t.Helper()
+	text := readme.Read(t, "../../../contrib/otel/README.md")
 	for _, series := range seriesOf(handler) {
 		name, _, _ := strings.Cut(series, "{")
 		name = regexp.MustCompile(`_(bucket|count|sum)$`).ReplaceAllString(name, "")
 		require.Contains(t, text, "`"+name+"`")
-	}
-	alerts := readme.Read(t, "../../../contrib/otel/operations/alerts.yaml")
-	for _, alert := range regexp.MustCompile(`alert: (\w+)`).FindAllStringSubmatch(alerts, -1) {
-		require.Contains(t, text, "`"+alert[1]+"`")
 	}
 }
