@@ -1,27 +1,36 @@
 package rivertx
 
 import (
-	"github.com/riverqueue/river"
+	"errors"
+	"time"
 
+	"github.com/riverqueue/river"
+	"github.com/riverqueue/river/rivertype"
+
+	"github.com/txidem/txidem-go/internal/fault"
 	"github.com/txidem/txidem-go/txidem"
 )
 
-// Settle turns the error of a delivery into what a River worker returns for it, as [txidem.Settle] says:
+// outageSnooze is fixed because Settle does not know how often a job has failed.
+const outageSnooze = 5 * time.Second
+
+// Settle turns the error of a delivery into the result of a River worker:
 //
-//   - nil stays nil, and the job is completed.
-//   - A copy in flight is a [river.JobSnooze]: the job comes back a little later, and no attempt of it is used up.
-//   - What no redelivery helps is a [river.JobCancel]: the job is kept as cancelled, with the error.
-//   - Any other error stays as it is, a snooze or cancel of the worker's own included: River's retry policy says when the
-//     job comes back, and MaxAttempts how often.
+//   - A duplicate in progress or an outage becomes a [river.JobSnooze], which spends no attempt.
+//   - A permanent error becomes a [river.JobCancel].
+//   - Anything else is unchanged, including nil and the worker's own snooze or cancellation.
 //
-// [Wrap] does this. Call it in a worker around another function of package txidem, such as what WrapLease returns for a
-// mail.
+// Settle sees one error at a time, so it cannot recognize a bad release. Prefer [WithPolicy], which can.
 func Settle(err error) error {
 	switch s := txidem.Settle(err, 0); {
 	case s.Action == txidem.Park:
 		return river.JobCancel(err)
 	case s.InFlight:
 		return river.JobSnooze(s.After)
+	case errors.As(err, new(*rivertype.JobCancelError)), errors.As(err, new(*rivertype.JobSnoozeError)):
+		return err
+	case s.System && fault.Of(err) == fault.Outage:
+		return river.JobSnooze(outageSnooze)
 	default:
 		return err
 	}

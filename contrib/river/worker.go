@@ -27,8 +27,8 @@ type Worker[T river.JobArgs] interface {
 }
 
 // Wrap makes a River worker from w. It claims the message's id, calls w and completes the job in one transaction of the
-// guard's. For a job whose message was processed before, w is not called, and the job is completed. [Settle] says what River
-// is told of an error.
+// guard's. For a job whose message was processed before, w is not called, and the job is completed. Errors are handled as
+// by [WithPolicy], which also changes the settings.
 //
 // id returns the id of the message in the job: the same for each job that is inserted for it. River's tables have to be in
 // the guard's database. Options are those of [txidem.Wrap], and a message is a *river.Job[T] to them. Wrap panics when
@@ -51,15 +51,17 @@ func Wrap[T river.JobArgs](guard *txidem.Guard, id func(T) string, w Worker[T], 
 			return err
 		})
 	}
-	return &worker[T]{Worker: w, process: txidem.Wrap(guard, idOf, work, opts...)}
+	guarded := &worker[T]{Worker: w, process: txidem.Wrap(guard, idOf, work, opts...)}
+	wrapped, _ := WithPolicy(guarded, nil) // the defaults are valid
+	return wrapped
 }
 
-// worker is what Wrap returns: w with another Work.
+// worker is a Worker whose Work runs in the guard's transaction.
 type worker[T river.JobArgs] struct {
 	Worker[T]
 	process func(context.Context, *river.Job[T]) error
 }
 
 func (w *worker[T]) Work(ctx context.Context, job *river.Job[T]) error {
-	return Settle(w.process(ctx, job))
+	return w.process(ctx, job)
 }

@@ -13,5 +13,6 @@ func TestExample(t *testing.T) {
 
 func TestReadme(t *testing.T) {
 	t.Parallel()
-	readme.RequireIn(t, readme.Blocks(t, "../../../contrib/river/README.md", "go"), "../../../contrib/river/example_test.go")
+	readme.RequireIn(t, readme.Blocks(t, "../../../contrib/river/README.md", "go"),
+		"../../../contrib/river/example_test.go", "../../../contrib/river/example_policy_test.go")
 }

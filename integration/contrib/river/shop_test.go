@@ -33,6 +33,7 @@ type ledger struct {
 	river.WorkerDefaults[Charge]
 	statement string                                          // runs after the charge, unless empty
 	then      func(context.Context, *river.Job[Charge]) error // may be nil
+	policy    *rivertx.Config                                 // may be nil
 }
 
 func (l *ledger) Work(ctx context.Context, tx pgx.Tx, job *river.Job[Charge]) error {
@@ -63,7 +64,12 @@ func open(t *testing.T, db *testdb.DB, worker *ledger, change ...func(*pgxpool.C
 	s.guard, err = txidem.New(db.Pool(t, change...), &txidem.Config{Consumer: "ledger", InFlightWait: 100 * time.Millisecond})
 	require.NoError(t, err)
 	workers := river.NewWorkers()
-	river.AddWorker(workers, rivertx.Wrap(s.guard, Charge.MessageID, worker))
+	wrapped := rivertx.Wrap(s.guard, Charge.MessageID, worker)
+	if worker.policy != nil {
+		wrapped, err = rivertx.WithPolicy(wrapped, worker.policy)
+		require.NoError(t, err)
+	}
+	river.AddWorker(workers, wrapped)
 	s.client, err = river.NewClient(riverpgxv5.New(s.pool), &river.Config{
 		Queues:   map[string]river.QueueConfig{river.QueueDefault: {MaxWorkers: 4}},
 		Workers:  workers,
