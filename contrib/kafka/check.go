@@ -2,35 +2,96 @@ package kafkatx
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"log/slog"
+	"slices"
+	"strconv"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/txidem/txidem-go/internal/consume"
+	"github.com/txidem/txidem-go/txidem"
 )
 
-// check looks for what would keep dead letters from being stored, and so their partitions from going on.
-func (c *consumption) check(ctx context.Context, client *kgo.Client) error {
+// errConsumed prevents a loop in which a record is dead-lettered forever.
+var errConsumed = &txidem.ConfigError{Field: "DeadLetter", Problem: "is a topic that is consumed: name another one"}
+
+// check rejects a setup that cannot work or that loses dead letters.
+func (c *consumer) check(ctx context.Context, client *kgo.Client) error {
 	switch {
-	case client.OptValue(kgo.TransactionalID) != "":
-		return fmt.Errorf("kafkatx: a client with kgo.TransactionalID cannot store dead letters: remove it from opts")
-	case client.OptValue(kgo.ManualFlushing) == true:
-		return fmt.Errorf("kafkatx: a client with kgo.ManualFlushing does not store dead letters: remove it from opts")
+	case len(c.subscription.topics) == 0:
+		return errors.New("kafkatx: there is no topic to consume: add kgo.ConsumeTopics to opts")
+	case option[bool](client, kgo.ManualFlushing):
+		return errors.New("kafkatx: a client with kgo.ManualFlushing does not store dead letters: remove it from opts")
+	case !c.subscription.regex && slices.Contains(c.subscription.topics, c.deadLetter):
+		return errConsumed
 	}
-	return c.checkDeadLetter(ctx, client)
+	if err := c.checkTopics(ctx, client); err != nil {
+		c.stopIfFatal(err)
+		return fmt.Errorf("kafkatx: %w", err)
+	}
+	return c.checkSettings(ctx, client)
 }
 
-func (c *consumption) checkDeadLetter(ctx context.Context, client *kgo.Client) error {
-	topic := kmsg.NewMetadataRequestTopic()
-	topic.Topic = &c.cfg.DeadLetter
-	request := kmsg.NewPtrMetadataRequest()
-	request.Topics = append(request.Topics, topic)
-	response, err := request.RequestWith(ctx, client)
-	if err == nil && len(response.Topics) == 1 {
-		err = kerr.ErrorForCode(response.Topics[0].ErrorCode)
+func (c *consumer) checkTopics(ctx context.Context, client *kgo.Client) error {
+	if err := c.verifyTopics(ctx, client); err != nil {
+		return err
 	}
+	request := metadataRequest(c.deadLetter)
+	request.IncludeTopicAuthorizedOperations = true
+	metadata, err := requireTopics(ctx, client, request)
 	if err != nil {
-		return fmt.Errorf("kafkatx: ask for the DeadLetter topic %q, which has to exist: %w", c.cfg.DeadLetter, err)
+		return fmt.Errorf("check DeadLetter: %w", err)
+	}
+	for _, topic := range metadata.Topics {
+		if allowed := topic.AuthorizedOperations; allowed > 0 && allowed&(1<<kmsg.ACLOperationWrite) == 0 {
+			c.warn(ctx, "dead letters cannot be stored: grant Write on the topic", slog.String("topic", c.deadLetter))
+		}
 	}
 	return nil
+}
+
+func (c *consumer) checkSettings(ctx context.Context, client *kgo.Client) error {
+	topic := slog.String("topic", c.deadLetter)
+	dead, err := readSettings(ctx, client, c.deadLetter)
+	if err != nil {
+		c.warn(ctx, "DeadLetter topic not checked for compaction: grant DescribeConfigs on it", topic, slog.Any("error", err))
+		return nil
+	}
+	if policy := dead["cleanup.policy"]; strings.Contains(policy, "compact") {
+		return &txidem.ConfigError{Field: "DeadLetter", Problem: fmt.Sprintf(
+			"names topic %q, whose cleanup.policy=%s keeps only the last dead letter of each key: set cleanup.policy=delete",
+			c.deadLetter, policy)}
+	}
+	for _, limit := range []string{"retention.ms", "retention.bytes"} {
+		if n, err := strconv.ParseInt(dead[limit], 10, 64); err == nil && n >= 0 {
+			c.warn(ctx, "Kafka deletes old dead letters: set "+limit+"=-1 to keep them", topic, slog.Int64(limit, n))
+		}
+	}
+	return nil
+}
+
+func readSettings(ctx context.Context, client *kgo.Client, topic string) (map[string]string, error) {
+	ctx, cancel := context.WithTimeout(ctx, consume.BrokerTimeout)
+	defer cancel()
+	request := kmsg.NewPtrDescribeConfigsRequest()
+	request.Resources = []kmsg.DescribeConfigsRequestResource{{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: topic}}
+	response, err := request.RequestWith(ctx, client)
+	if err != nil {
+		return nil, err
+	}
+	settings := map[string]string{}
+	for _, resource := range response.Resources {
+		if err := kerr.ErrorForCode(resource.ErrorCode); err != nil {
+			return nil, err
+		}
+		for _, setting := range resource.Configs {
+			settings[setting.Name] = text(setting.Value)
+		}
+	}
+	return settings, nil
 }

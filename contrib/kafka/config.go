@@ -1,82 +1,68 @@
 package kafkatx
 
 import (
+	"cmp"
 	"log/slog"
-	"math"
 	"time"
 
+	"github.com/txidem/txidem-go/internal/consume"
 	"github.com/txidem/txidem-go/txidem"
 )
 
-// What a [Config] has where it says nothing.
+// The defaults of [Config].
 const (
-	DefaultTimeout   = 5 * time.Minute
+	DefaultTimeout   = consume.DefaultTimeout
 	DefaultBatchSize = 100
 )
 
 // Config says how records are processed. Only DeadLetter is required.
 type Config struct {
-	// DeadLetter is the topic in which a record is stored that no further try helps, such as "charges.dead". It has to
-	// exist, and not be one that is consumed. Required.
+	// DeadLetter is the topic for records that fail permanently, such as "charges.dead". It must exist, and be neither
+	// consumed nor compacted. Required.
 	DeadLetter string
 
-	// Concurrency is how many handlers run at once, each for another partition. Each needs a connection of the Guard's pool.
-	// Default 1, as in a program that handles what it polls in a loop.
+	// Concurrency is how many handlers run concurrently, each for a different partition. Each needs a connection of the
+	// Guard's pool. Default 1.
 	Concurrency int
 
-	// BatchSize is how many records a batch of [ConsumeBatches] has at most: all of them wait for its COMMIT. Default 100
-	// ([DefaultBatchSize]); capped at [txidem.MaxBatch].
+	// BatchSize is the most records in a batch of [ConsumeBatches]. Default 100 ([DefaultBatchSize]); capped at
+	// [txidem.MaxBatch].
 	BatchSize int
 
-	// Timeout ends the context of a handler. It bounds all that a try does, the waits for a connection and for a copy in
-	// flight too. Give it what the handler needs and half a minute for the rest: where it ends before the Guard's InFlightWait,
-	// a copy in flight counts as a failure. Default 5 minutes ([DefaultTimeout]).
+	// Timeout ends the context of an attempt, including its waits for a connection and for a concurrent duplicate. Keep it
+	// above the Guard's InFlightWait, or that wait counts as a failure. Default 5 minutes ([DefaultTimeout]).
 	Timeout time.Duration
 
-	// GiveUpAfter is after how many tries a record that goes on to fail is parked. Until then its partition waits for it.
-	// The tries are counted by this process, and so from the beginning when the partition moves to another one. While the
-	// database is away all records fail: 10 tries take some 5 minutes. Default: never.
+	// GiveUpAfter is the number of failed attempts after which a record is dead-lettered. Until then its partition waits.
+	// System failures do not count. The count is kept in memory, and restarts when the partition moves. Default: never.
 	GiveUpAfter int
 
-	// Logger is told of each record that fails, and of what the broker refuses. Default slog.Default().
+	// Logger receives failed records, pauses and broker errors. Default slog.Default().
 	Logger *slog.Logger
+
+	// Backoff sets the delay before a failed record is retried. Default 1 second, doubling up to 1 minute.
+	Backoff txidem.Backoff
+
+	// Health tracks whether the consumer is running or paused, for a readiness probe. Optional.
+	Health *txidem.Health
+
+	// Observer receives pauses, retries and dead letters. Optional.
+	Observer txidem.ConsumerObserver
 }
 
-// resolve fills in the defaults.
-func (c Config) resolve() Config {
-	if c.Concurrency == 0 {
-		c.Concurrency = 1
-	}
-	if c.BatchSize == 0 {
-		c.BatchSize = DefaultBatchSize
-	}
-	c.BatchSize = min(c.BatchSize, txidem.MaxBatch)
-	if c.Timeout == 0 {
-		c.Timeout = DefaultTimeout
-	}
-	if c.GiveUpAfter == 0 {
-		c.GiveUpAfter = math.MaxInt
-	}
-	if c.Logger == nil {
-		c.Logger = slog.Default()
-	}
-	return c
-}
+func (c *Config) batchSize() int { return min(cmp.Or(c.BatchSize, DefaultBatchSize), txidem.MaxBatch) }
 
-// validate returns the first thing that is wrong, as a *txidem.ConfigError.
-func (c Config) validate() error {
+// policy returns the consumer policy for a source, or a *txidem.ConfigError.
+func (c *Config) policy(source string) (*consume.Consumer, error) {
 	switch {
 	case c.DeadLetter == "":
-		return &txidem.ConfigError{Field: "DeadLetter", Problem: "is empty: name a topic, such as charges.dead"}
-	case c.Concurrency < 0:
-		return &txidem.ConfigError{Field: "Concurrency", Problem: "is negative"}
+		return nil, &txidem.ConfigError{Field: "DeadLetter", Problem: "is empty: name a topic, such as charges.dead"}
 	case c.BatchSize < 0:
-		return &txidem.ConfigError{Field: "BatchSize", Problem: "is negative"}
-	case c.Timeout < 0:
-		return &txidem.ConfigError{Field: "Timeout", Problem: "is negative"}
-	case c.GiveUpAfter < 0:
-		return &txidem.ConfigError{Field: "GiveUpAfter", Problem: "is negative"}
-	default:
-		return nil
+		return nil, &txidem.ConfigError{Field: "BatchSize", Problem: "is negative"}
 	}
+	return consume.New(consume.Config{
+		Package: pkg, Info: txidem.ConsumerInfo{Broker: "kafka", Source: source},
+		Concurrency: c.Concurrency, Timeout: c.Timeout, GiveUpAfter: c.GiveUpAfter, Backoff: c.Backoff,
+		Logger: c.Logger, Health: c.Health, Observer: c.Observer,
+	})
 }

@@ -1,127 +1,141 @@
 package kafkatx
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/txidem/txidem-go/internal/consume"
 	"github.com/txidem/txidem-go/txidem"
 )
 
-// Consume has the records of topics processed until ctx ends, those of a partition one by one and in their order. opts are
-// those of a client that consumes in a group. The client is Consume's own: it takes care of the commits, and of the
-// partitions that come and go, and so opts must have neither options about commits nor callbacks for partitions. Consume
-// first checks cfg, opts, and that there is a topic for dead letters, and returns an error that says what to change.
+const pkg = "kafkatx"
+
+// Consume processes records until ctx ends, those of a partition one at a time and in order. opts configure a client that
+// consumes in a group. Consume owns that client: it commits the offsets and replaces the partition callbacks.
 //
-// When ctx ends it takes no more records, lets the handlers that are at work finish, commits, leaves the group, and returns
-// nil. Kill the process if that takes too long: nothing is lost by it. It may be called several times for one group, in one
-// process or in many. It panics when handle is nil.
+// It returns an error that says what to change if cfg, opts or a topic is unusable, if the broker denies access, or if a
+// consumed topic is deleted or re-created. It retries other broker errors.
+//
+// When ctx ends it starts no more records, waits for running handlers, commits, leaves the group, and returns nil. Killing
+// the process instead loses nothing. It may be called several times for one group, in one process or in many. It panics when
+// handle is nil.
 func Consume(ctx context.Context, opts []kgo.Opt, handle Handler, cfg *Config) error {
 	if handle == nil {
 		panic("kafkatx: Consume needs a handler")
 	}
-	c := &consumption{size: 1}
-	c.handle = func(ctx context.Context, records []*kgo.Record) []txidem.Result {
+	c := &consumer{batchSize: 1, handle: func(ctx context.Context, records []*kgo.Record) []txidem.Result {
 		return []txidem.Result{{Err: handle(ctx, records[0])}}
-	}
-	return c.run(ctx, opts, cfg)
+	}}
+	return c.run(ctx, opts, cmp.Or(cfg, &Config{}))
 }
 
-// ConsumeBatches is [Consume] for a handler of batches, each with records of one partition in their order. In a batch those
-// behind a record that fails do not wait for it, and so may take effect before it.
+// ConsumeBatches is [Consume] for batches, each with records of one partition in order. Within a batch, the records after a
+// failed one may take effect before it. Later batches wait for it.
 func ConsumeBatches(ctx context.Context, opts []kgo.Opt, handle BatchHandler, cfg *Config) error {
 	if handle == nil {
 		panic("kafkatx: ConsumeBatches needs a handler")
 	}
-	c := &consumption{handle: handle}
+	cfg = cmp.Or(cfg, &Config{})
+	c := &consumer{batchSize: cfg.batchSize(), handle: handle}
 	return c.run(ctx, opts, cfg)
 }
 
-// consumption is one call of Consume or ConsumeBatches.
-type consumption struct {
-	handle  BatchHandler
-	size    int           // of a batch at most
-	cfg     Config        // with its defaults
-	atWork  chan struct{} // has one for each handler that runs
-	working sync.WaitGroup
-	fail    context.CancelCauseFunc
+// consumer is one call of Consume or ConsumeBatches.
+type consumer struct {
+	handle       BatchHandler
+	batchSize    int
+	deadLetter   string
+	subscription subscription
+	policy       *consume.Consumer
 
-	mu   sync.Mutex
-	ours map[source]*partition
+	stop     context.CancelFunc
+	failure  atomic.Pointer[error] // the first fatal error
+	fetchErr atomic.Pointer[error] // the latest one that monitor has not reported
+	running  sync.WaitGroup        // lanes and periodic tasks
+
+	topics     topicIDs
+	committing sync.Mutex // keeps commits in order
+
+	mu    sync.Mutex
+	owned map[topicPartition]*partition
 }
 
-func (c *consumption) run(ctx context.Context, opts []kgo.Opt, cfg *Config) error {
-	if err := c.configure(cfg); err != nil {
+func (c *consumer) run(ctx context.Context, opts []kgo.Opt, cfg *Config) error {
+	var optsErr, cfgErr error
+	c.subscription, optsErr = readSubscription(opts)
+	c.policy, cfgErr = cfg.policy(c.subscription.String())
+	if err := cmp.Or(cfgErr, optsErr); err != nil {
 		return err
 	}
-	ctx, c.fail = context.WithCancelCause(ctx)
-	defer c.fail(nil)
-	client, err := c.connect(ctx, opts)
-	if err != nil {
+	c.deadLetter, c.owned = cfg.DeadLetter, map[topicPartition]*partition{}
+	running, stop := context.WithCancel(ctx)
+	defer stop()
+	c.stop = stop
+	var client *kgo.Client
+	return c.policy.Run(running, func(ctx context.Context) (err error) {
+		client, err = c.connect(ctx, opts)
 		return err
-	}
-	defer client.CloseAllowingRebalance() // partitions are revoked by it, and so the last offsets committed
-	err = c.consume(ctx, client)
-	if errors.Is(context.Cause(ctx), errConsumed) {
-		return errConsumed
-	}
-	return err
+	}, func(running context.Context) error {
+		err := c.consume(running, client)
+		if ctx.Err() != nil && errors.Is(err, kgo.ErrClientClosed) {
+			return nil // ctx is also the client's
+		}
+		return err
+	})
 }
 
-func (c *consumption) consume(ctx context.Context, client *kgo.Client) error {
-	if err := c.check(ctx, client); err != nil {
-		return err
-	}
-	for ctx.Err() == nil {
+func (c *consumer) consume(ctx context.Context, client *kgo.Client) error {
+	c.every(ctx, c.subscription.commitInterval, func() { c.commit(ctx, client, c.partitions()) })
+	c.every(ctx, option[time.Duration](client, kgo.MetadataMinAge), func() { c.monitor(ctx, client) })
+	for c.policy.Admit(ctx) {
 		c.poll(ctx, client)
 	}
-	c.working.Wait()
-	return nil
+	c.running.Wait()
+	c.policy.Wait()
+	c.disconnect(ctx, client)
+	return c.failed()
 }
 
-func (c *consumption) configure(cfg *Config) error {
-	if cfg == nil {
-		cfg = &Config{}
-	}
-	if err := cfg.validate(); err != nil {
-		return err
-	}
-	c.cfg = cfg.resolve()
-	if c.size == 0 {
-		c.size = c.cfg.BatchSize
-	}
-	c.atWork = make(chan struct{}, c.cfg.Concurrency)
-	c.ours = map[source]*partition{}
-	return nil
-}
-
-// poll hands the next records to their partitions. Until it has, none of those comes or goes: records from before would be
-// taken for those of a partition that has come back, and those between them would be passed over.
-func (c *consumption) poll(ctx context.Context, client *kgo.Client) {
-	fetches := client.PollFetches(ctx)
-	fetches.EachPartition(func(fetched kgo.FetchTopicPartition) {
-		if p := c.partition(source{fetched.Topic, fetched.Partition}); p != nil {
-			p.add(fetched.Records)
+func (c *consumer) every(ctx context.Context, interval time.Duration, task func()) {
+	c.running.Go(func() {
+		for consume.Sleep(ctx, interval) {
+			task()
 		}
 	})
+}
+
+// poll passes fetched records to their partitions. Rebalances wait for it: otherwise records of an earlier assignment could
+// reach a partition that has come back, and those in between would be skipped.
+func (c *consumer) poll(ctx context.Context, client *kgo.Client) {
+	fetches := client.PollFetches(ctx)
+	for _, fetch := range fetches {
+		for _, topic := range fetch.Topics {
+			c.distribute(topic)
+		}
+	}
 	client.AllowRebalance()
 	if ctx.Err() != nil {
 		return
 	}
-	for _, e := range fetches.Errors() {
-		c.cfg.Logger.WarnContext(ctx, "kafkatx: no records to be had, trying again", "topic", e.Topic, "error", e.Err)
+	errs := fetches.Errors()
+	for _, e := range errs {
+		c.fetchFailed(ctx, e)
 	}
-	if fetches.NumRecords() == 0 && len(fetches.Errors()) > 0 {
-		pause(ctx, time.Second)
+	if len(errs) > 0 && fetches.Empty() {
+		consume.Sleep(ctx, time.Second)
 	}
 }
 
-func pause(ctx context.Context, d time.Duration) {
-	select {
-	case <-ctx.Done():
-	case <-time.After(d):
+func (c *consumer) distribute(topic kgo.FetchTopic) {
+	for _, fetched := range topic.Partitions {
+		if p := c.partition(topicPartition{topic.Topic, fetched.Partition}); p != nil && len(fetched.Records) > 0 {
+			p.add(topic.TopicID, fetched)
+		}
 	}
 }

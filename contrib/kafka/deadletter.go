@@ -2,60 +2,106 @@ package kafkatx
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"log/slog"
 	"slices"
 	"strconv"
-	"strings"
-	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
-
-	"github.com/txidem/txidem-go/txidem"
 )
 
-// The headers of a dead letter, behind those that the record had.
+// The headers that a dead letter has after the record's own. They replace those of an earlier dead-lettering, and are left out
+// if they would make the record too large for the topic.
 const (
-	HeaderError     = "Txidem-Error"     // why it was parked
-	HeaderTopic     = "Txidem-Topic"     // where it was
-	HeaderPartition = "Txidem-Partition" // in that topic
-	HeaderOffset    = "Txidem-Offset"    // in that partition
-	HeaderGroup     = "Txidem-Group"     // which gave it up
+	HeaderError     = "Txidem-Error"     // why the record was dead-lettered
+	HeaderTopic     = "Txidem-Topic"     // its topic
+	HeaderPartition = "Txidem-Partition" // its partition
+	HeaderOffset    = "Txidem-Offset"    // its offset
+	HeaderGroup     = "Txidem-Group"     // the group that gave up
+	HeaderTimestamp = "Txidem-Timestamp" // its timestamp, in Unix milliseconds
 )
 
-// storeLimit bounds the wait for the confirmation of a dead letter.
-const storeLimit = 10 * time.Second
-
-// maxReason is as much of a reason as is stored: it counts to the size of the record.
-const maxReason = 1000
-
-// park stores the record in the topic for dead letters; only then is it done. It returns how long to wait before the next
-// try when it could not be stored.
-func (p *partition) park(a *attempt, cause error) time.Duration {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(p.ctx), storeLimit)
-	defer cancel()
-	if err := p.client.ProduceSync(ctx, p.letter(a.record, cause)).FirstErr(); err != nil {
-		s := txidem.Settle(err, a.failed)
-		p.log(slog.LevelError, "dead letter not stored, and the record kept", a, err, slog.Duration("after", s.After))
-		return s.After
+// producerOptions override the caller's. The client produces nothing but dead letters.
+func (c *consumer) producerOptions() []kgo.Opt {
+	return []kgo.Opt{
+		kgo.DefaultProduceTopic(c.deadLetter),
+		kgo.RequiredAcks(kgo.AllISRAcks()),
+		// An idempotent write cannot be abandoned safely: the broker may take the next letter for its duplicate.
+		kgo.DisableIdempotentWrite(),
+		// The broker limits the size of a compressed batch. Leave that to it, and keep each letter in its own batch.
+		kgo.ProducerBatchMaxBytesFn(func(topic string) int32 {
+			if topic == "" { // the client checks this one against BrokerMaxWriteBytes
+				return 1 << 10
+			}
+			return 1 << 30
+		}),
+		kgo.MaxBufferedRecords(1),
+		kgo.ProducerLinger(0),
+		// The policy retries, and logs the broker's error. The client's own retries would end in a bare timeout.
+		kgo.RecordRetries(1),
 	}
-	a.done = true
-	p.log(slog.LevelError, "record parked", a, cause, slog.String("deadLetter", p.cfg.DeadLetter))
-	return 0
 }
 
-// letter is the record with the reason.
-func (p *partition) letter(r *kgo.Record, cause error) *kgo.Record {
-	reason, _, _ := strings.Cut(cause.Error(), "\n")
-	group, _ := p.client.OptValue(kgo.ConsumerGroup).(string)
-	letter := &kgo.Record{Topic: p.cfg.DeadLetter, Key: r.Key, Value: r.Value, Headers: slices.Clone(r.Headers)}
-	for _, header := range [][2]string{
-		{HeaderError, reason[:min(len(reason), maxReason)]},
-		{HeaderTopic, r.Topic},
-		{HeaderPartition, strconv.Itoa(int(r.Partition))},
-		{HeaderOffset, strconv.FormatInt(r.Offset, 10)},
-		{HeaderGroup, group},
-	} {
-		letter.Headers = append(letter.Headers, kgo.RecordHeader{Key: header[0], Value: []byte(header[1])})
+// deadLetter stores a dead letter. After an error, which is logged, it retries in the background: the partition continues, but
+// its offset stays before the record.
+func (p *partition) deadLetter(ctx context.Context, d *delivery) error {
+	verdict := d.verdict
+	store := func(ctx context.Context, reason string) error { return p.store(ctx, d, reason) }
+	try := func() (err error) {
+		if verdict, err = d.DeadLetter(ctx, verdict, store); err == nil {
+			p.settle(d.record)
+		}
+		return err
 	}
-	return letter
+	err := try()
+	if err != nil {
+		p.c.policy.Keep(func() {
+			for stored := false; !stored && d.Sleep(ctx, verdict); {
+				stored = try() == nil
+			}
+		})
+	}
+	return err
+}
+
+// store gives the letter a new timestamp, because Kafka measures retention from it.
+func (p *partition) store(ctx context.Context, d *delivery, reason string) error {
+	r := d.record
+	added := []kgo.RecordHeader{
+		{Key: HeaderError, Value: []byte(reason)},
+		{Key: HeaderTopic, Value: []byte(r.Topic)},
+		{Key: HeaderPartition, Value: strconv.AppendInt(nil, int64(r.Partition), 10)},
+		{Key: HeaderOffset, Value: strconv.AppendInt(nil, r.Offset, 10)},
+		{Key: HeaderGroup, Value: []byte(p.c.subscription.group)},
+		{Key: HeaderTimestamp, Value: strconv.AppendInt(nil, r.Timestamp.UnixMilli(), 10)},
+	}
+	own := slices.DeleteFunc(slices.Clone(r.Headers), func(h kgo.RecordHeader) bool {
+		return slices.ContainsFunc(added, func(a kgo.RecordHeader) bool { return a.Key == h.Key })
+	})
+	err := p.produce(ctx, &kgo.Record{Key: r.Key, Value: r.Value, Headers: slices.Concat(own, added)})
+	if errors.Is(err, kerr.MessageTooLarge) {
+		d.Log(ctx, slog.LevelWarn, "dead letter too large; trying without Txidem headers: raise max.message.bytes", err)
+		err = p.produce(ctx, &kgo.Record{Key: r.Key, Value: r.Value, Headers: own})
+	}
+	if errors.Is(err, kerr.UnknownTopicID) || errors.Is(err, kerr.UnknownTopicOrPartition) {
+		go p.client.PurgeTopicsFromProducing(p.c.deadLetter) // forgets the id of a deleted topic; takes no context
+	}
+	if err != nil {
+		return fmt.Errorf("produce to topic %q: %w", p.c.deadLetter, err)
+	}
+	return nil
+}
+
+// produce returns when ctx ends, unlike ProduceSync, which waits for a request in flight.
+func (p *partition) produce(ctx context.Context, letter *kgo.Record) error {
+	confirmed := make(chan error, 1)
+	p.client.Produce(ctx, letter, func(_ *kgo.Record, err error) { confirmed <- err })
+	select {
+	case err := <-confirmed:
+		return err
+	case <-ctx.Done():
+		return fmt.Errorf("not confirmed: %w", ctx.Err())
+	}
 }

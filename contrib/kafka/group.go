@@ -2,104 +2,97 @@ package kafkatx
 
 import (
 	"context"
-	"fmt"
+	"log/slog"
+	"maps"
+	"math"
 	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
-
-	"github.com/txidem/txidem-go/txidem"
 )
 
-// source is where records come from.
-type source struct {
+type topicPartition struct {
 	topic  string
-	number int32 // of the partition
+	number int32
 }
 
-// connect makes the client, which begins at once to join the group. Work on a partition ends with ctx.
-func (c *consumption) connect(ctx context.Context, opts []kgo.Opt) (*kgo.Client, error) {
-	client, err := kgo.NewClient(append(slices.Clone(opts),
+// attrs identify the partition in logs.
+func (at topicPartition) attrs(more ...slog.Attr) []slog.Attr {
+	return append([]slog.Attr{slog.String("topic", at.topic), slog.Int("partition", int(at.number))}, more...)
+}
+
+// groupOptions override the caller's. Work on a partition ends with ctx.
+func (c *consumer) groupOptions(ctx context.Context) []kgo.Opt {
+	start := &starter{c: c}
+	return []kgo.Opt{
+		// Only consumer.commit commits. DisableAutoCommit would conflict with a caller's AutoCommitMarks.
 		kgo.AutoCommitMarks(),
+		kgo.AutoCommitInterval(math.MaxInt64),
+		kgo.KeepControlRecords(), // so that the offset can move past transaction markers
 		kgo.BlockRebalanceOnPoll(),
 		kgo.OnPartitionsAssigned(func(_ context.Context, client *kgo.Client, given map[string][]int32) {
 			c.assigned(ctx, client, given)
 		}),
+		kgo.OnOffsetsFetched(start.fetched),
+		kgo.AdjustFetchOffsetsFn(start.adjust),
 		kgo.OnPartitionsRevoked(c.revoked),
-		kgo.OnPartitionsLost(c.lost),
-		kgo.RequiredAcks(kgo.AllISRAcks()), // a dead letter has to stay
-	)...)
-	if err != nil {
-		return nil, fmt.Errorf("kafkatx: make a client, in a group and with AutoCommitMarks: %w", err)
+		kgo.OnPartitionsLost(func(_ context.Context, _ *kgo.Client, lost map[string][]int32) { c.release(c.find(lost)) }),
 	}
-	return client, nil
 }
 
-func (c *consumption) partition(from source) *partition {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return c.ours[from]
-}
-
-// errConsumed ends Consume: what cannot be processed would be parked for ever.
-var errConsumed = &txidem.ConfigError{Field: "DeadLetter", Problem: "is a topic that is consumed: name another one"}
-
-func (c *consumption) assigned(ctx context.Context, client *kgo.Client, given map[string][]int32) {
-	if len(given[c.cfg.DeadLetter]) > 0 {
+func (c *consumer) assigned(ctx context.Context, client *kgo.Client, given map[string][]int32) {
+	if len(given[c.deadLetter]) > 0 {
 		c.fail(errConsumed)
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for topic, numbers := range given {
 		for _, number := range numbers {
-			from := source{topic, number}
-			c.ours[from] = newPartition(ctx, c, client, from)
+			at := topicPartition{topic, number}
+			c.owned[at] = newPartition(ctx, c, client, at)
 		}
 	}
 }
 
-// revoked gives partitions back. What is at work may finish, so that the next owner need not do it again, in half of the
-// time that the group waits for us.
-func (c *consumption) revoked(ctx context.Context, client *kgo.Client, taken map[string][]int32) {
-	limit, _ := client.OptValue(kgo.RebalanceTimeout).(time.Duration)
-	patience, cancel := context.WithTimeout(ctx, limit/2)
+// revoked gives running handlers half of the rebalance timeout to finish, so that the next owner need not repeat them.
+func (c *consumer) revoked(ctx context.Context, client *kgo.Client, taken map[string][]int32) {
+	patience, cancel := context.WithTimeout(ctx, option[time.Duration](client, kgo.RebalanceTimeout)/2)
 	defer cancel()
-	c.release(patience, taken)
-	if err := client.CommitMarkedOffsets(ctx); err != nil {
-		c.cfg.Logger.WarnContext(ctx, "kafkatx: offsets not committed: duplicates follow", "error", err)
+	partitions := c.find(taken)
+	for _, p := range partitions {
+		p.stop()
 	}
+	for _, p := range partitions {
+		p.awaitIdle(patience)
+	}
+	c.commit(ctx, client, partitions)
+	c.release(partitions)
 }
 
-// lost is for partitions that may have another owner already.
-func (c *consumption) lost(ctx context.Context, _ *kgo.Client, taken map[string][]int32) {
-	over, cancel := context.WithCancel(ctx)
-	cancel()
-	c.release(over, taken)
-}
-
-// release ends the work on partitions. It waits for what is at work until patience ends.
-func (c *consumption) release(patience context.Context, taken map[string][]int32) {
-	released := c.remove(taken)
-	for _, p := range released {
-		p.end()
+// release gives up partitions. Their offsets are no longer committed, because they may have another owner.
+func (c *consumer) release(partitions []*partition) {
+	for _, p := range partitions {
+		p.discard()
 	}
-	for _, p := range released {
-		p.release(patience)
-	}
-}
-
-func (c *consumption) remove(taken map[string][]int32) []*partition {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	var removed []*partition
-	for topic, numbers := range taken {
-		for _, number := range numbers {
-			from := source{topic, number}
-			if p := c.ours[from]; p != nil {
-				removed = append(removed, p)
-				delete(c.ours, from)
-			}
-		}
+	for _, p := range partitions {
+		delete(c.owned, p.topicPartition)
 	}
-	return removed
+}
+
+func (c *consumer) partition(at topicPartition) *partition {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.owned[at]
+}
+
+func (c *consumer) partitions() []*partition {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return slices.Collect(maps.Values(c.owned))
+}
+
+func (c *consumer) find(numbers map[string][]int32) []*partition {
+	return slices.DeleteFunc(c.partitions(), func(p *partition) bool { return !slices.Contains(numbers[p.topic], p.number) })
 }

@@ -2,39 +2,30 @@ package kafkatx
 
 import (
 	"context"
-	"encoding/json"
+	"errors"
 	"fmt"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/txidem/txidem-go/internal/consume"
 	"github.com/txidem/txidem-go/txidem"
 )
 
-// Handler processes a record. txidem.Wrap, WrapPipeline, WrapLease and the others return one for records of type
-// *kgo.Record, and [JSON] makes one for a type of yours. It leaves the offset to [Consume]; nil means that the record is
-// done with.
+// Handler processes a record; nil lets its offset be committed. Each attempt receives its own copy of the record. txidem.Wrap
+// and its variants return a Handler for *kgo.Record, and [JSON] makes one for your own type.
 type Handler func(context.Context, *kgo.Record) error
 
-// BatchHandler processes records of one partition, and returns a result for each. txidem.WrapBatch returns one for records
-// of type *kgo.Record, and [JSONBatch] makes one for a type of yours.
+// BatchHandler processes records of one partition, and returns a result for each. txidem.WrapBatch returns one for
+// *kgo.Record, and [JSONBatch] makes one for your own type.
 type BatchHandler func(context.Context, []*kgo.Record) []txidem.Result
 
-// JSON makes a Handler from one for messages of a type of yours, whose values are JSON. A value that is not is parked. It
-// panics when handle is nil.
+// JSON returns a Handler that decodes each record's value. Undecodable values and tombstones are dead-lettered. The record's
+// headers are available through [txidem.HeadersFrom] and [txidem.HeaderReader]. It panics when handle is nil.
 func JSON[M any](handle func(context.Context, M) error) Handler {
-	if handle == nil {
-		panic("kafkatx: JSON needs a handler")
-	}
-	return func(ctx context.Context, record *kgo.Record) error {
-		m, err := decode[M](record)
-		if err != nil {
-			return err
-		}
-		return handle(ctx, m)
-	}
+	return consume.JSON(pkg, contents, handle)
 }
 
-// JSONBatch is [JSON] for a handler of batches. The values that are not JSON are parked, and handle gets the others.
+// JSONBatch is [JSON] for batches. handle receives the records that could be decoded.
 func JSONBatch[M any](handle func(context.Context, []M) []txidem.Result) BatchHandler {
 	if handle == nil {
 		panic("kafkatx: JSONBatch needs a handler")
@@ -68,10 +59,24 @@ func complete(results []txidem.Result, records int) []txidem.Result {
 	return results
 }
 
-func decode[M any](record *kgo.Record) (M, error) {
-	var m M
-	if err := json.Unmarshal(record.Value, &m); err != nil {
-		return m, txidem.Permanent(fmt.Errorf("kafkatx: read the value as JSON: %w", err))
+func decode[M any](record *kgo.Record) (m M, err error) {
+	value, headers, err := contents(record)
+	if err == nil {
+		m, _, err = consume.Decode[M](pkg, value, headers)
 	}
-	return m, nil
+	return m, err
+}
+
+var errTombstone = consume.Undecodable(errors.New(
+	"kafkatx: the record is a tombstone (its value is null): handle or skip it in a Handler for *kgo.Record"))
+
+func contents(record *kgo.Record) ([]byte, txidem.Headers, error) {
+	if record.Value == nil {
+		return nil, nil, errTombstone
+	}
+	headers := make(txidem.Headers, len(record.Headers))
+	for _, h := range record.Headers {
+		headers[h.Key] = append(headers[h.Key], string(h.Value))
+	}
+	return record.Value, headers, nil
 }

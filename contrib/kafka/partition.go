@@ -2,124 +2,154 @@ package kafkatx
 
 import (
 	"context"
+	"fmt"
+	"log/slog"
+	"slices"
 	"sync"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// So many records of a partition may wait, or so many bytes of them, before no more are fetched. They are again when half are
-// done.
-const (
-	enoughRecords = 1000
-	enoughBytes   = 1 << 20
-)
-
-// partition is a partition that is ours. A goroutine works on it while it has records.
+// partition is one assignment of a partition: its buffered records and its offset. A lane runs while it has records. It is
+// safe for concurrent use.
 type partition struct {
-	*consumption
+	topicPartition
+	c      *consumer
 	client *kgo.Client
-	from   source
-	ctx    context.Context // ends when the partition is taken from us, and with Consume's
-	end    context.CancelFunc
+	ctx    context.Context // ends when the partition is revoked or the consumer stops
+	stop   context.CancelFunc
 
-	mu       sync.Mutex
-	waiting  []*kgo.Record
-	idle     chan struct{} // closed when the goroutine has ended, nil when there is none
-	paused   bool
-	released bool // its offset is for somebody else to commit
+	mu        sync.Mutex
+	id        topicID
+	expected  int64 // the offset of the next fetch; negative if unknown
+	buffer    buffer
+	paused    bool
+	unsettled []*kgo.Record   // taken from the buffer, oldest first
+	taken     kgo.EpochOffset // follows the last record taken; zero if there is nothing to commit
+	idle      chan struct{}   // closed when the lane ends; nil if none runs
 }
 
-func newPartition(ctx context.Context, c *consumption, client *kgo.Client, from source) *partition {
-	p := &partition{consumption: c, client: client, from: from}
-	p.ctx, p.end = context.WithCancel(ctx)
+func newPartition(ctx context.Context, c *consumer, client *kgo.Client, at topicPartition) *partition {
+	p := &partition{topicPartition: at, c: c, client: client, expected: -1}
+	p.ctx, p.stop = context.WithCancel(ctx)
 	return p
 }
 
-// add takes records that were fetched.
-func (p *partition) add(records []*kgo.Record) {
+// begin precedes the first fetch.
+func (p *partition) begin(id topicID, offset int64) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.ctx.Err() != nil || len(records) == 0 {
+	p.id, p.expected = id, offset
+}
+
+// add buffers at least one record, fetched from the topic with this uuid.
+func (p *partition) add(uuid [16]byte, fetched kgo.FetchPartition) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.id.contradicts(uuid) {
+		p.c.stopIfFatal(fmt.Errorf("topic %q: %w", p.topic, errRecreated))
+	}
+	if p.ctx.Err() != nil {
 		return
 	}
-	p.waiting = append(p.waiting, records...)
+	if first := min(fetched.LogStartOffset, fetched.Records[0].Offset); p.expected >= 0 && first > p.expected {
+		p.c.policy.Log(p.ctx, slog.LevelError, "records were deleted before they were consumed: raise the topic's retention",
+			p.attrs(slog.Int64("offset", p.expected), slog.Int64("skipped", first-p.expected))...)
+	}
+	p.expected = fetched.Records[len(fetched.Records)-1].Offset + 1
+	p.buffer.push(fetched.Records, p.expected >= fetched.HighWatermark)
 	p.throttle()
 	if p.idle == nil {
 		p.idle = make(chan struct{})
-		p.working.Go(p.work)
+		p.c.running.Go(p.work)
 	}
 }
 
 func (p *partition) work() {
-	for records := p.take(); len(records) > 0; records = p.take() {
-		p.process(records)
+	l := &lane{p: p, policy: p.c.policy, size: p.c.batchSize}
+	for !p.retire() {
+		l.run(p.ctx)
 	}
 }
 
-// take returns the next records to be processed together. When it returns none, the goroutine has to end.
-func (p *partition) take() []*kgo.Record {
+// retire reports whether the lane has to end.
+func (p *partition) retire() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.ctx.Err() != nil {
-		p.waiting = nil
+	if p.ctx.Err() == nil && len(p.buffer.records) > 0 {
+		return false
 	}
-	n := min(p.size, len(p.waiting))
-	taken := p.waiting[:n]
-	p.waiting = p.waiting[n:]
-	p.throttle()
-	if n == 0 {
-		close(p.idle)
-		p.idle = nil
-	}
-	return taken
+	close(p.idle)
+	p.idle = nil
+	return true
 }
 
-// throttle has the client pause fetching, or go on.
+// take returns up to n records, skipping transaction markers. The offset stays before each until it is settled.
+func (p *partition) take(n int) []*kgo.Record {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	var records []*kgo.Record
+	for len(records) < n && len(p.buffer.records) > 0 {
+		r := p.buffer.pop()
+		p.taken = kgo.EpochOffset{Epoch: r.LeaderEpoch, Offset: r.Offset + 1}
+		if !r.Attrs.IsControl() {
+			records = append(records, r)
+		}
+	}
+	p.unsettled = append(p.unsettled, records...)
+	p.throttle()
+	return records
+}
+
+// settle records that r was processed or that its dead letter is stored.
+func (p *partition) settle(r *kgo.Record) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	i := slices.Index(p.unsettled, r)
+	p.unsettled = slices.Delete(p.unsettled, i, i+1)
+}
+
+// checkpoint returns the offset to commit, if there is one.
+func (p *partition) checkpoint() (checkpoint, bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	point := checkpoint{partition: p, id: p.id, offset: p.taken}
+	if len(p.unsettled) > 0 {
+		point.offset = kgo.EpochOffset{Epoch: p.unsettled[0].LeaderEpoch, Offset: p.unsettled[0].Offset}
+	}
+	return point, p.taken.Offset > 0
+}
+
+// throttle pauses fetching while the buffer is full.
 func (p *partition) throttle() {
-	here := map[string][]int32{p.from.topic: {p.from.number}}
-	switch {
-	case !p.paused && exceeds(p.waiting, enoughRecords, enoughBytes):
-		p.paused = true
+	if p.paused == p.buffer.full {
+		return
+	}
+	p.paused = p.buffer.full
+	if here := (map[string][]int32{p.topic: {p.number}}); p.paused {
 		p.client.PauseFetchPartitions(here)
-	case p.paused && !exceeds(p.waiting, enoughRecords/2, enoughBytes/2):
-		p.paused = false
+	} else {
 		p.client.ResumeFetchPartitions(here)
 	}
 }
 
-func exceeds(waiting []*kgo.Record, records, bytes int) bool {
-	if len(waiting) > records {
-		return true
-	}
-	for _, r := range waiting {
-		bytes -= len(r.Value)
-	}
-	return bytes < 0
-}
-
-// done says that all up to record is done. The client commits that from time to time, and when the partition is revoked.
-func (p *partition) done(record *kgo.Record) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if !p.released { // or it would take back what the next owner has committed
-		p.client.MarkCommitRecords(record)
-	}
-}
-
-// release waits for what is at work until patience ends.
-func (p *partition) release(patience context.Context) {
+func (p *partition) awaitIdle(ctx context.Context) {
 	p.mu.Lock()
 	idle := p.idle
 	p.mu.Unlock()
 	if idle != nil {
 		select {
 		case <-idle:
-		case <-patience.Done():
+		case <-ctx.Done():
 		}
 	}
+}
+
+// discard ends the assignment. A running handler may finish, but nothing more is committed.
+func (p *partition) discard() {
+	p.stop()
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.released = true
-	p.waiting = nil
-	p.throttle() // or the client would remember the pause when the partition comes back
+	p.buffer, p.taken = buffer{}, kgo.EpochOffset{}
+	p.throttle() // the client would remember the pause when the partition comes back
 }

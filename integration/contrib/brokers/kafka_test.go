@@ -21,8 +21,7 @@ func TestKafka(t *testing.T) { run(t, "kafka", &kafkaBroker{}) }
 const kafkaPartitions = 3 * workers * workerConcurrency
 
 // consumeKafka gets the topic's name behind the address. It is the group's too. A worker that replaces another one takes
-// over its partitions, by its InstanceID. Without one kfake, which is unlike Kafka in that, takes the others for dead that
-// wait until the group knows of the end of the first.
+// over its partitions by its InstanceID, without waiting for the session timeout.
 func consumeKafka(ctx context.Context, address string, handle func(context.Context, message) error) error {
 	address, topic, _ := strings.Cut(address, "/")
 	return kafkatx.Consume(ctx, []kgo.Opt{
@@ -50,7 +49,7 @@ func (b *kafkaBroker) start(t *testing.T) {
 		return
 	}
 	b.server = kafkaserver.Start(t)
-	b.topic = b.server.Name("charges")
+	b.topic = kafkaserver.Name("charges")
 	client, err := kgo.NewClient(kgo.SeedBrokers(b.server.Address()), kgo.AlwaysRetryEOF())
 	if err != nil {
 		t.Fatal(err)

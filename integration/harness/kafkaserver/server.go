@@ -1,57 +1,25 @@
-// Package kafkaserver runs a broker for the tests of contrib/kafka, as a process that a test can kill. It is kfake, with
-// which franz-go is tested: it speaks Kafka's protocol, has consumer groups and keeps what it has stored, but it is not
-// Kafka. With TXIDEM_KAFKA=host:port the tests use the broker there instead, and kill only their workers.
+// Package kafkaserver runs Apache Kafka for tests: one KRaft node on loopback, installed from its Maven artifacts.
+//
+// TXIDEM_KAFKA_VERSION selects another 4.x release. With TXIDEM_KAFKA=host:port the tests use that broker instead, never
+// kill it, and leave their topics and groups behind.
 package kafkaserver
 
 import (
-	"fmt"
+	"crypto/rand"
 	"os"
-	"strconv"
+	"sync"
 	"testing"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kfake"
-	"github.com/twmb/franz-go/pkg/kgo"
-
-	"github.com/txidem/txidem-go/integration/harness/await"
-	"github.com/txidem/txidem-go/integration/harness/child"
+	"github.com/txidem/txidem-go/integration/harness/need"
 )
 
 const (
-	envAddress = "TXIDEM_KAFKA" // of a broker to use instead
-
-	// The environment of a server.
-	envFolder = "TXIDEM_KAFKA_FOLDER"
-	envPort   = "TXIDEM_KAFKA_PORT"
+	envAddress = "TXIDEM_KAFKA"
+	envVersion = "TXIDEM_KAFKA_VERSION"
 )
 
-// init makes this process a server when the environment says so. It does not return then.
-func init() {
-	if folder := os.Getenv(envFolder); folder != "" {
-		serve(folder, os.Getenv(envPort))
-	}
-}
-
-func serve(folder, port string) {
-	number, err := strconv.Atoi(port)
-	if err != nil {
-		panic(err)
-	}
-	if _, err := Embed(kfake.Ports(number), kfake.DataDir(folder)); err != nil {
-		panic(err)
-	}
-	child.UntilOrphaned()
-	os.Exit(0)
-}
-
-// Embed runs a single broker inside this process. The caller must close it.
-func Embed(opts ...kfake.Opt) (*kfake.Cluster, error) {
-	defaults := []kfake.Opt{kfake.NumBrokers(1), kfake.GroupMinSessionTimeout(SessionTimeout())}
-	return kfake.NewCluster(append(defaults, opts...)...)
-}
-
-// SessionTimeout is the shortest after which the broker takes a consumer for dead.
+// SessionTimeout is the shortest session timeout that the broker allows a member of a classic group.
 func SessionTimeout() time.Duration {
 	if os.Getenv(envAddress) != "" {
 		return 6 * time.Second // Kafka's default
@@ -59,62 +27,86 @@ func SessionTimeout() time.Duration {
 	return 2 * time.Second
 }
 
-// Server is a broker, on a port and a folder of its own unless it is the one of TXIDEM_KAFKA.
+// Server is one test's handle on a broker.
 type Server struct {
-	tb     testing.TB
-	name   string // in the names of its topics and groups
-	folder string
-	port   int
-	now    *child.Process
+	tb        testing.TB
+	node      *node // nil for an external broker
+	exclusive bool
 }
 
-// Start starts a broker. It is killed when the test ends.
+// Start starts a broker that the test may kill. It is removed when the test ends.
 func Start(tb testing.TB) *Server {
 	tb.Helper()
-	s := &Server{tb: tb, name: strconv.FormatInt(time.Now().UnixNano(), 36)}
-	if os.Getenv(envAddress) == "" {
-		s.folder, s.port = tb.TempDir(), child.FreePort()
+	// A restarted broker cannot register until the session of the killed one has expired.
+	s := open(tb, func() (*node, error) { return startNode("broker.session.timeout.ms=2000") })
+	if s.node != nil {
+		s.exclusive = true
+		tb.Cleanup(s.node.remove)
 	}
-	s.Restart()
 	return s
 }
 
-// Address is where clients connect.
+var shared struct {
+	once sync.Once
+	node *node
+	err  error
+}
+
+// Shared returns the broker that the tests of a package share, starting it on first use. TestMain must call StopShared.
+func Shared(tb testing.TB) *Server {
+	tb.Helper()
+	return open(tb, func() (*node, error) {
+		shared.once.Do(func() { shared.node, shared.err = startNode() })
+		return shared.node, shared.err
+	})
+}
+
+// StopShared removes the shared broker, if a test started it.
+func StopShared() {
+	if shared.node != nil {
+		shared.node.remove()
+	}
+}
+
+func open(tb testing.TB, start func() (*node, error)) *Server {
+	tb.Helper()
+	if os.Getenv(envAddress) != "" {
+		return &Server{tb: tb}
+	}
+	need.Program(tb, "java", "default-jre-headless")
+	need.Program(tb, "mvn", "maven")
+	n, err := start()
+	if err != nil {
+		tb.Fatalf("kafkaserver: %v", err)
+	}
+	return &Server{tb: tb, node: n}
+}
+
+// Address is where clients connect without authentication.
 func (s *Server) Address() string {
-	if !s.Ours() {
+	if s.node == nil {
 		return os.Getenv(envAddress)
 	}
-	return fmt.Sprintf("127.0.0.1:%d", s.port)
+	return s.node.plaintext
 }
 
-// Name returns the name of a topic or group of this test, beside those of others.
-func (s *Server) Name(base string) string { return base + "." + s.name }
+// Name returns a unique name for a topic or group.
+func Name(base string) string { return base + "." + rand.Text()[:10] }
 
-// Ours reports whether the broker is there to be killed.
-func (s *Server) Ours() bool { return s.folder != "" }
-
-// Kill ends the broker with SIGKILL, if it is ours.
+// Kill ends a broker that Start started with SIGKILL. It leaves a shared or external broker running.
 func (s *Server) Kill() {
-	if s.Ours() {
-		s.now.Kill()
+	if s.exclusive {
+		s.node.process.Kill()
 	}
 }
 
-// Restart starts the broker again, if it is ours, with what it has stored, and returns when it answers.
+// Restart starts a killed broker with its data, and returns when it is ready.
 func (s *Server) Restart() {
 	s.tb.Helper()
-	if s.Ours() {
-		s.now = child.Start(s.tb, child.Again(envFolder+"="+s.folder, envPort+"="+strconv.Itoa(s.port)))
+	if !s.exclusive {
+		return
 	}
-	await.Until(s.tb, "kafkaserver: an answer at "+s.Address(), s.answers)
-}
-
-func (s *Server) answers() bool {
-	client, err := kgo.NewClient(kgo.SeedBrokers(s.Address()))
-	if err != nil {
-		return false
+	if err := s.node.start(); err != nil {
+		s.tb.Fatalf("kafkaserver: %v", err)
 	}
-	defer client.Close()
-	_, err = kadm.NewClient(client).BrokerMetadata(s.tb.Context())
-	return err == nil
 }

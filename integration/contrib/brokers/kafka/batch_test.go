@@ -14,6 +14,7 @@ import (
 
 	kafkatx "github.com/txidem/txidem-go/contrib/kafka"
 	"github.com/txidem/txidem-go/integration/harness/await"
+	"github.com/txidem/txidem-go/integration/harness/kafkaserver"
 	"github.com/txidem/txidem-go/txidem"
 )
 
@@ -50,7 +51,8 @@ func charging(l *ledger) kafkatx.BatchHandler {
 func TestWrapBatch(t *testing.T) {
 	t.Parallel()
 	const partitions = 4
-	q, l := newTopic(t, partitions), newLedger(t)
+	server := kafkaserver.Start(t)
+	q, l := newTopicAt(t, server.Address(), partitions), newLedger(t)
 	values := numbers(messages)
 	for partition := range int32(partitions) {
 		q.publish(partition, values[partition*messages/partitions:(partition+1)*messages/partitions]...)
@@ -61,8 +63,8 @@ func TestWrapBatch(t *testing.T) {
 	first := q.consumeBatches(handle, kafkatx.Config{Concurrency: 2})
 	second := q.consumeBatches(handle, kafkatx.Config{Concurrency: 2})
 	await.Until(t, "some effects", func() bool { all, _ := l.count(); return all > messages/4 })
-	q.server.Kill()
-	q.server.Restart()
+	server.Kill()
+	server.Restart()
 	require.NoError(t, first())
 	for partition := range int32(partitions) {
 		q.awaitCommitted(partition, (messages+copies)/partitions)

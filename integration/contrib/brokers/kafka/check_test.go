@@ -2,8 +2,10 @@ package test
 
 import (
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	kafkatx "github.com/txidem/txidem-go/contrib/kafka"
@@ -29,7 +31,8 @@ func TestSettingsAreChecked(t *testing.T) {
 		"ManualFlushing":    {good, []kgo.Opt{kgo.ManualFlushing()}},
 		"has to exist":      {cfg: kafkatx.Config{DeadLetter: "nowhere"}},
 		"topic that is con": {cfg: kafkatx.Config{DeadLetter: q.name}},
-		"another one":       {good, []kgo.Opt{kgo.ConsumeRegex(), kgo.ConsumeTopics(".*")}},
+		"another one":       {good, []kgo.Opt{kgo.ConsumeRegex(), kgo.ConsumeTopics(q.name, q.dead)}},
+		"ConsumeTopics":     {good, []kgo.Opt{kgo.ConsumeTopics()}},
 		"DeadLetter is":     {cfg: kafkatx.Config{}},
 		"Concurrency":       {cfg: with(func(c *kafkatx.Config) { c.Concurrency = -1 })},
 		"BatchSize":         {cfg: with(func(c *kafkatx.Config) { c.BatchSize = -1 })},
@@ -40,4 +43,30 @@ func TestSettingsAreChecked(t *testing.T) {
 		require.ErrorContains(t, err, want)
 		require.NotContains(t, err.Error(), "\n")
 	}
+}
+
+// A consumer that can never work returns the cause.
+func TestFatalErrors(t *testing.T) {
+	t.Parallel()
+	for want, opt := range map[string]kgo.Opt{
+		"misspelt":                kgo.ConsumeTopics("misspelt"),
+		"INVALID_TOPIC":           kgo.ConsumeTopics("charges, refunds"),
+		"INVALID_SESSION_TIMEOUT": kgo.SessionTimeout(time.Second),
+		"no committed offset":     kgo.ConsumeStartOffset(kgo.NewOffset().AtCommitted()),
+	} {
+		t.Run(want, func(t *testing.T) {
+			t.Parallel()
+			require.ErrorContains(t, newTopic(t, 1).start(refuse, opt)(), want)
+		})
+	}
+}
+
+func TestDuplicateInstanceID(t *testing.T) {
+	t.Parallel()
+	q := newTopic(t, 1)
+	q.publish(0, "a")
+	failure := q.start(new(journal).handle, kgo.InstanceID("same"))
+	q.awaitCommitted(0, 1)
+	q.consume(new(journal).handle, kafkatx.Config{}, kgo.InstanceID("same"))
+	require.ErrorIs(t, failure(), kerr.FencedInstanceID)
 }

@@ -1,2 +1,2 @@
-// Package test has the tests of contrib/kafka alone, against a broker of package kafkaserver.
+// Package test tests contrib/kafka and the sarama example against Apache Kafka, and against kfake where it injects faults.
 package test

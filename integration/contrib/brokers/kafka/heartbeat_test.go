@@ -14,7 +14,7 @@ const heartbeatInterval = 100 * time.Millisecond
 type heartbeats struct{ count atomic.Int64 }
 
 func (h *heartbeats) OnBrokerE2E(_ kgo.BrokerMetadata, key int16, result kgo.BrokerE2E) {
-	if key == kmsg.Heartbeat.Int16() && result.Err() == nil {
+	if (key == kmsg.Heartbeat.Int16() || key == kmsg.ConsumerGroupHeartbeat.Int16()) && result.Err() == nil {
 		h.count.Add(1)
 	}
 }

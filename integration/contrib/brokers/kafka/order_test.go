@@ -31,6 +31,15 @@ func (j *journal) add(r *kgo.Record) {
 	j.calls[r.Partition] = append(j.calls[r.Partition], string(r.Value))
 }
 
+// handle is a handler that dead-letters the value "refused" and accepts the others.
+func (j *journal) handle(ctx context.Context, r *kgo.Record) error {
+	j.add(r)
+	if string(r.Value) == "refused" {
+		return refuse(ctx, r)
+	}
+	return nil
+}
+
 func (j *journal) of(partition int32) []string {
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -103,7 +112,7 @@ func TestBatchPanic(t *testing.T) {
 			panic(3)
 		}
 		return make([]txidem.Result, len(values))
-	}), kafkatx.Config{GiveUpAfter: 1})
+	}), kafkatx.Config{GiveUpAfter: 1, Backoff: quick})
 	q.awaitCommitted(0, 8)
 	letters := q.letters()
 	require.Len(t, letters, 1)
@@ -116,7 +125,7 @@ func TestBatchWithoutResults(t *testing.T) {
 	q := newTopic(t, 1)
 	q.publish(0, "1", "no number")
 	handle := func(context.Context, []int) []txidem.Result { return nil }
-	q.consumeBatches(kafkatx.JSONBatch(handle), kafkatx.Config{GiveUpAfter: 1})
+	q.consumeBatches(kafkatx.JSONBatch(handle), kafkatx.Config{GiveUpAfter: 1, Backoff: quick})
 	q.awaitCommitted(0, 2)
 	require.Len(t, q.letters(), 2)
 }

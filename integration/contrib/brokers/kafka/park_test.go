@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"runtime"
+	"strconv"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -12,7 +13,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	kafkatx "github.com/txidem/txidem-go/contrib/kafka"
-	"github.com/txidem/txidem-go/integration/harness/await"
 	"github.com/txidem/txidem-go/txidem"
 )
 
@@ -47,11 +47,11 @@ func TestPark(t *testing.T) {
 	require.Equal(t, record.Key, letters[0].Key)
 	require.Equal(t, record.Value, letters[0].Value)
 	got := headers(letters[0])
-	require.Contains(t, got[kafkatx.HeaderError], "read the value as JSON")
+	require.Contains(t, got[kafkatx.HeaderError], "read the body as JSON")
 	delete(got, kafkatx.HeaderError)
 	require.Equal(t, map[string]string{
 		"Tenant": "acme", kafkatx.HeaderTopic: q.name, kafkatx.HeaderPartition: "1", kafkatx.HeaderOffset: "1",
-		kafkatx.HeaderGroup: q.name,
+		kafkatx.HeaderGroup: q.name, kafkatx.HeaderTimestamp: strconv.FormatInt(record.Timestamp.UnixMilli(), 10),
 	}, got)
 }
 
@@ -72,34 +72,10 @@ func TestGiveUp(t *testing.T) {
 			q.consume(func(ctx context.Context, r *kgo.Record) error {
 				calls.Add(1)
 				return fail(ctx, r)
-			}, kafkatx.Config{GiveUpAfter: 2})
+			}, kafkatx.Config{GiveUpAfter: 2, Backoff: quick})
 			q.awaitCommitted(0, 1)
 			require.Len(t, q.letters(), 1)
 			require.EqualValues(t, 2, calls.Load())
 		})
 	}
-}
-
-// While dead letters cannot be stored the offset does not pass the record.
-func TestDeadLetterTopicIsAway(t *testing.T) {
-	t.Parallel()
-	q := newTopic(t, 1)
-	var calls atomic.Int32
-	q.consume(func(ctx context.Context, r *kgo.Record) error {
-		if string(r.Value) == "fine" {
-			return nil
-		}
-		calls.Add(1)
-		return refuse(ctx, r)
-	}, kafkatx.Config{})
-	q.publish(0, "fine")
-	q.awaitCommitted(0, 1)
-	_, err := q.admin.DeleteTopic(t.Context(), q.dead)
-	require.NoError(t, err)
-	q.publish(0, "refused", "fine")
-	await.Until(t, "two tries", func() bool { return calls.Load() >= 2 })
-	require.Equal(t, 1, q.committed(0))
-	q.create(q.dead, 1)
-	q.awaitCommitted(0, 3)
-	require.Len(t, q.letters(), 1)
 }
