@@ -1,10 +1,13 @@
-"""Makes receiving and deleting independent of the queue's length. moto scans the queue several times per message."""
+"""Makes sending, receiving and deleting independent of the queue's length. moto scans the queue several times per message."""
 
+import functools
 import time
 
 from moto.sqs import models
 from moto.sqs.exceptions import ReceiptHandleIsInvalid
 from moto.sqs.models import Queue, SQSBackend
+
+from patch import around
 
 
 def available(queue):
@@ -12,25 +15,17 @@ def available(queue):
     return (m for m in queue._messages if m.visible_at < now and m.delayed_until <= now)
 
 
-def count_delayed(queue):
-    now = models.unix_time_millis()
-    return sum(1 for m in queue._messages if m.delayed_until > now)
-
-
-def count_in_flight(queue):
-    return sum(1 for m in queue.pending_messages if not m.visible)
-
-
-def count_available(queue):
-    return len(queue._messages) - count_in_flight(queue) - count_delayed(queue)
-
-
-def attributes(queue, original=Queue.attributes.fget):
-    """Keeps the sum of the three counts exact when a message becomes visible between two of them."""
-    result = original(queue)
-    hidden = result["ApproximateNumberOfMessagesNotVisible"] + result["ApproximateNumberOfMessagesDelayed"]
-    result["ApproximateNumberOfMessages"] = len(queue._messages) - hidden
-    return result
+def attributes_with_counts(get_attributes, backend, name, names):
+    """Counts messages only for GetQueueAttributes. moto counts them whenever it reads any attribute."""
+    now, messages = models.unix_time_millis(), backend.get_queue(name)._messages
+    delayed = sum(m.delayed_until > now for m in messages)
+    in_flight = sum(m.visible_at >= now for m in messages)
+    counts = {
+        "ApproximateNumberOfMessages": len(messages) - delayed - in_flight,
+        "ApproximateNumberOfMessagesDelayed": delayed,
+        "ApproximateNumberOfMessagesNotVisible": in_flight,
+    }
+    return {key: counts.get(key, value) for key, value in get_attributes(backend, name, names).items()}
 
 
 def delete(queue, handle):
@@ -49,11 +44,12 @@ def retained(backend, name, message):
 
 
 def apply():
+    models.camelcase_to_underscores = functools.cache(models.camelcase_to_underscores)
     models.unix_time_millis = lambda: time.time() * 1000
     Queue.messages = property(available)
-    Queue.approximate_number_of_messages = property(count_available)
-    Queue.approximate_number_of_messages_delayed = property(count_delayed)
-    Queue.approximate_number_of_messages_not_visible = property(count_in_flight)
-    Queue.attributes = property(attributes)
+    Queue.approximate_number_of_messages = 0
+    Queue.approximate_number_of_messages_delayed = 0
+    Queue.approximate_number_of_messages_not_visible = 0
+    around(SQSBackend, "get_queue_attributes")(attributes_with_counts)
     Queue.delete_message = delete
     SQSBackend.is_message_valid_based_on_retention_period = retained
