@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -97,4 +98,22 @@ func TestOrderSurvivesPause(t *testing.T) {
 	require.NoError(t, stop())
 	require.Equal(t, []string{"a:1", "a:2", "a:3"}, done)
 	require.Zero(t, q.left(q.dead))
+}
+
+// SQS delivers nothing behind a held message, so only another group can show that the handler works.
+func TestPoisonRunInOneGroup(t *testing.T) {
+	t.Parallel()
+	q := newQueue(t, attributes{"FifoQueue": "true", "VisibilityTimeout": "60"})
+	q.send("a:1", "a:2", "a:3", "a:4", "a:good")
+	q.consume(func(_ context.Context, msg types.Message) error {
+		if strings.HasSuffix(*msg.Body, "good") {
+			return nil
+		}
+		return txidem.ErrTxControl
+	}, sqstx.Config{Backoff: quick})
+	q.awaitLog("consumer paused")
+	require.Equal(t, 3, q.left(q.dead))
+	q.send("b:good")
+	q.settled()
+	require.Equal(t, 4, q.left(q.dead))
 }

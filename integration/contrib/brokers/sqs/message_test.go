@@ -35,13 +35,12 @@ func refuseBad(ctx context.Context, msg types.Message) error {
 	return nil
 }
 
-// sendInput sends a message to the source and returns its id.
-func (q *queue) sendInput(in *sqs.SendMessageInput) string {
+// sendInput sends a message to the source.
+func (q *queue) sendInput(in *sqs.SendMessageInput) {
 	q.t.Helper()
 	in.QueueUrl = &q.url
-	out, err := q.client.SendMessage(q.t.Context(), in)
+	_, err := q.client.SendMessage(q.t.Context(), in)
 	require.NoError(q.t, err)
-	return *out.MessageId
 }
 
 // sendBack moves a dead letter to the source, as the README describes. moto has no StartMessageMoveTask.
