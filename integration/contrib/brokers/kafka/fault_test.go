@@ -49,16 +49,23 @@ func TestShutdownWithUnconfirmedDeadLetter(t *testing.T) {
 	require.Equal(t, 1, q.committed(0))
 }
 
+// closedHook is closed with its client.
+type closedHook chan struct{}
+
+func (h closedHook) OnClientClosed(*kgo.Client) { close(h) }
+
 func TestShutdownWithSilentBroker(t *testing.T) {
 	t.Parallel()
 	need.FullRun(t)
 	q, cluster := newFakeTopic(t)
 	q.publish(0, "a")
 	committed := ignore(cluster, kmsg.OffsetCommit, kmsg.LeaveGroup)
-	stop := q.consume(new(journal).handle, kafkatx.Config{}, kgo.RequestTimeoutOverhead(10*time.Minute))
+	closed := make(closedHook)
+	stop := q.consume(new(journal).handle, kafkatx.Config{}, kgo.RequestTimeoutOverhead(10*time.Minute), kgo.WithHooks(closed))
 	await.Until(t, "a commit", func() bool { return committed.Load() > 0 })
 	requireStops(t, stop)
 	require.Contains(t, q.log.String(), "offsets not committed")
+	await.Receive(t, "the client to close in the background", closed)
 }
 
 // The log names a produce error that the client would retry silently.
