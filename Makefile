@@ -16,12 +16,13 @@ FLAGS ?= -race
 FUZZTIME ?= 30s
 VERSIONS ?= 14 15 16 17 18
 FAULTS ?= .
+BROKERS := ./integration/contrib/brokers
 
 .DEFAULT_GOAL := help
 .PHONY: $(ADAPTERS) $(shell sed -n 's/^\([a-z/]*\):.*/\1/p' Makefile)
 
 help: ## show this help
-	@awk -F ':.*## ' '/^[a-z\/]+:.*## / { printf "  make %-18s %s\n", $$1, $$2 }' Makefile
+	@awk -F ':.*## ' '/^[a-z\/]+:.*## / { printf "  make %-22s %s\n", $$1, $$2 }' Makefile
 
 demo: ## charge payments exactly once while workers are killed (ARGS='-messages 500 -broker redis')
 	cd examples/payments && go run . $(ARGS)
@@ -29,13 +30,13 @@ demo: ## charge payments exactly once while workers are killed (ARGS='-messages 
 test: ## the unit tests and one pass of the integration suite
 	$(GOTEST) -short $(SUITE) ./...
 
-ci: ## what a change must pass; needs Docker and .ci/packages, which .ci/run sets up
+ci: ## what a change must pass; needs micromamba, and what .ci/run sets up
 	@CI=true TXIDEM_SERVER=local .ci/steps 'test TXIDEM_SERVER=docker' lint test/install test/compat test/unit test/vet \
 		'test/contrib FLAGS=-short' 'test/faults FLAGS=-short' 'test/harness FLAGS=-short'
 
 test/all: ## every test at full size, with the race detector and on each PostgreSQL version
 	@.ci/steps test/unit test/integration test/allocations test/harness test/engine test/vet test/contrib test/bench \
-		test/faults test/protocol test/install 'test/compat SHORT=' test/versions
+		test/faults test/protocol test/install 'test/compat SHORT=' test/versions test/brokers/versions
 
 test/unit: ## tests that need no server
 	$(GOTEST) $(FLAGS) ./...
@@ -47,11 +48,22 @@ test/allocations: ## the allocation limits, which the race detector would exceed
 	$(GOTEST) -run TestAllocations ./integration/core
 
 test/contrib: ## every adapter, the CLI and the demo; test/brokers, http, otel, redis, river and watermill run one part
-	$(GOTEST) $(FLAGS) $$(go list ./integration/contrib/... | grep -v /peers) $(addsuffix /...,$(wildcard ./contrib/*)) \
+	$(GOTEST) -p 3 $(FLAGS) $$(go list ./integration/contrib/... | grep -v /peers) $(addsuffix /...,$(wildcard ./contrib/*)) \
 		./cmd/txidem/... ./examples/payments/...
 
 $(ADAPTERS): test/%:
 	$(GOTEST) $(FLAGS) ./integration/contrib/$*/...
+
+test/brokers/versions: ## the adapters on Valkey, Debian's Redis and RabbitMQ, and other releases of Kafka and NATS
+	@set -ex; for redis in valkey-server=9.1 system; do \
+		TXIDEM_REDIS=$$redis $(GOTEST) -short $(BROKERS)/redisstreams ./integration/contrib/redis; \
+	done
+	TXIDEM_RABBITMQ=system TXIDEM_KAFKA_VERSION=4.0.2 $(GOTEST) -short $(BROKERS)/rabbitmq $(BROKERS)/kafka
+	TXIDEM_RABBITMQ=system TXIDEM_REDIS=valkey-server=9.1 $(GOTEST) -short -run 'TestRabbitMQ|TestRedis' $(BROKERS)
+	@set -ex; for nats in v2.10.27 v2.15.1; do \
+		GOBIN="$(CURDIR)/bin" go install github.com/nats-io/nats-server/v2@$$nats; \
+		TXIDEM_NATS_SERVER="$(CURDIR)/bin/nats-server" $(GOTEST) -short $(BROKERS)/nats; \
+	done
 
 test/cli: ## the CLI, with goose, tern, golang-migrate, Atlas and psql
 	$(GOTEST) $(FLAGS) ./cmd/txidem/... ./integration/contrib/cli
@@ -71,7 +83,10 @@ test/vet: ## txidemvet, which must also find nothing in this repository's handle
 test/harness: ## the test harness and the fault proxy
 	$(GOTEST) $(FLAGS) ./integration/harness/... ./integration/pgproxy
 
-test/bench: ## the benchmarks' own code
+test/soak/policy: ## each broker through a three-minute outage, bad releases, poison runs and a backlog of 100,000
+	go test -count=1 -timeout 60m -p 5 -parallel 6 -v -run TestPolicy $(BROKERS)/...
+
+bench: ## the benchmarks' own code
 	$(GOTEST) $(FLAGS) ./integration/bench/... ./integration/contrib/peers
 
 test/install: test/imports ## install every shipped module from a git URL and from module zips; fails on a stale pin

@@ -24,6 +24,7 @@ jobs:
         with:
           go-version: "1.26"
           cache-dependency-path: "**/go.sum"
+      - uses: mamba-org/setup-micromamba@v2
       - run: .ci/packages
       - run: make ci
       - name: Run every test and the vulnerability scan

@@ -10,7 +10,8 @@ import (
 	"github.com/txidem/txidem-go/integration/harness/need"
 )
 
-const defaultVersion = "4.2"
+// DefaultVersion is the release from conda-forge that tests run.
+const DefaultVersion = "4.2"
 
 // installation locates RabbitMQ's and Erlang's programs. The zero value is the system's package.
 type installation struct{ condaPrefix string }
@@ -24,7 +25,7 @@ func Need(tb testing.TB) {
 // selected returns the installation that TXIDEM_RABBITMQ names, or skips the test.
 func selected(tb testing.TB) installation {
 	tb.Helper()
-	version := cmp.Or(os.Getenv("TXIDEM_RABBITMQ"), defaultVersion)
+	version := cmp.Or(os.Getenv("TXIDEM_RABBITMQ"), DefaultVersion)
 	if version == "system" {
 		Need(tb)
 		return installation{}

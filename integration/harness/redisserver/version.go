@@ -13,7 +13,8 @@ import (
 	"github.com/txidem/txidem-go/integration/harness/need"
 )
 
-const defaultPackage = "redis-server=8.8"
+// DefaultPackage is the conda-forge package that tests run.
+const DefaultPackage = "redis-server=8.8"
 
 // selected returns the path of the server that TXIDEM_REDIS selects. Valkey's package also provides redis-server.
 func selected(tb testing.TB) string {
@@ -22,7 +23,7 @@ func selected(tb testing.TB) string {
 	if choice == "system" {
 		return need.Program(tb, program, "redis-server")
 	}
-	prefix, err := conda.Install(tb.Context(), cmp.Or(choice, defaultPackage))
+	prefix, err := conda.Install(tb.Context(), cmp.Or(choice, DefaultPackage))
 	if choice == "" && errors.Is(err, conda.ErrNoMicromamba) {
 		tb.Logf("using the redis-server on PATH: %v", err)
 		return need.Program(tb, program, "redis-server")
