@@ -28,7 +28,7 @@ func (c *consumer) checkBroker(ctx context.Context) error {
 	if _, err := c.consuming.await(ctx); err != nil {
 		return err
 	}
-	if err := c.checkQueue(ctx, c.queue, settings.checkSource); err != nil {
+	if err := c.checkQueue(ctx, c.queue, c.checkSource); err != nil {
 		return err
 	}
 	if err := c.checkQueue(ctx, c.deadLetter, settings.checkDeadLetter); err != nil {
@@ -44,6 +44,11 @@ func (c *consumer) checkBroker(ctx context.Context) error {
 	}
 	c.checkWritePermission(ctx)
 	return nil
+}
+
+func (c *consumer) checkSource(s settings) error {
+	c.quorum = s.args[amqp.QueueTypeArg] == amqp.QueueTypeQuorum
+	return s.checkSource()
 }
 
 func (c *consumer) checkQueue(ctx context.Context, name string, check func(settings) error) error {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -68,6 +69,11 @@ func (c *connection) withChannel(ctx context.Context, use func(*amqp.Channel) er
 		defer channel.Close() //nolint:errcheck // the result of use stands, and the next call finds a broken connection
 		return use(channel)
 	})
+}
+
+func (c *connection) isVersion3() bool {
+	version, _ := c.Properties["version"].(string)
+	return strings.HasPrefix(version, "3.")
 }
 
 const closeTimeout = 5 * time.Second

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"sync/atomic"
 	"time"
 
 	amqp "github.com/rabbitmq/amqp091-go"
@@ -48,12 +49,15 @@ func Consume(
 type consumer struct {
 	policy     *consume.Consumer
 	queue      string
+	quorum     bool // the queue is known to be a quorum queue
 	deadLetter string
 	handle     Handler
 	delays     delays
 	consuming  link
 	publishing link
 	publishers chan struct{} // one element per open publishing channel
+
+	cancelArgRefused atomic.Bool
 }
 
 // fetch runs the workers until ctx ends or one of them fails.
@@ -80,6 +84,9 @@ func (c *consumer) work(ctx context.Context) error {
 	for c.policy.Admit(ctx) {
 		err := c.runSession(ctx)
 		switch {
+		case hasReply(err, amqp.PreconditionFailed, cancelArg):
+			c.cancelArgRefused.Store(true)
+			continue
 		case isDenied(err, "access to queue"):
 			return fmt.Errorf("rabbitmqtx: consume the queue %q: grant the read permission for it: %w", c.queue, err)
 		case !isMissing(err):

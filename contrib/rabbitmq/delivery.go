@@ -15,10 +15,11 @@ import (
 // delivery implements consume.Message. It never nacks: that redelivers at once, and spends a quorum queue's delivery limit.
 type delivery struct {
 	*session
-	msg      amqp.Delivery
-	tries    int           // the attempts that had counted when the policy got the message
-	settled  chan struct{} // closed by Ack
-	stranded chan struct{} // receives each failure of GiveBack
+	msg       amqp.Delivery
+	tries     int           // the attempts that had counted when the policy got the message
+	committed error         // the failure of a handler that may have committed part of its work; it must not run again
+	settled   chan struct{} // closed by Ack
+	stranded  chan struct{} // receives each failure of GiveBack
 }
 
 var errNoRoom = errors.New("the message's headers leave no room in the frame for a retry: shorten them or raise frame_max")
@@ -35,7 +36,12 @@ func (d *delivery) attrs() []slog.Attr {
 }
 
 // Handle calls the handler with a copy of the message.
-func (d *delivery) Handle(ctx context.Context) error { return d.handle(ctx, isolated(d.msg)) }
+func (d *delivery) Handle(ctx context.Context) error {
+	if d.committed != nil {
+		return d.committed
+	}
+	return d.handle(ctx, isolated(d.msg))
+}
 
 // Extend is not possible in RabbitMQ, and is never called; see holdLimit.
 func (*delivery) Extend(context.Context) error { return errors.ErrUnsupported }
@@ -44,7 +50,7 @@ func (*delivery) Extend(context.Context) error { return errors.ErrUnsupported }
 func (d *delivery) Ack(ctx context.Context) error {
 	defer close(d.settled)
 	if isClosed(d.stopping) {
-		d.unsubscribe(ctx) // or the ack would fetch another message
+		d.unsubscribe(ctx, nil) // or the ack would fetch another message
 	}
 	return d.msg.Ack(false)
 }
@@ -72,7 +78,12 @@ func (d *delivery) DeadLetter(ctx context.Context, reason string) error {
 
 // GiveBack republishes the message, at shutdown or at the hold limit.
 func (d *delivery) GiveBack(ctx context.Context, v consume.Verdict) error {
-	err := d.requeue(ctx, v.Counted, 0)
+	err := consume.ErrKeep
+	if v.Committed && !isClosed(d.stopping) { // its dead letter is pending, and a redelivery would be acked as a duplicate
+		d.committed = v.Err
+	} else {
+		err = d.requeue(ctx, v.Counted, 0)
+	}
 	if err != nil {
 		d.tries = v.Counted
 		d.stranded <- struct{}{}

@@ -2,7 +2,6 @@ package rabbitmqtx
 
 import (
 	"context"
-	"crypto/rand"
 	"errors"
 	"sync"
 
@@ -15,6 +14,7 @@ import (
 // few messages as possible, and a single-active-consumer queue stays in order.
 type session struct {
 	*consumer
+	conn    *connection
 	channel *amqp.Channel
 	frame   frameSize
 	held    sync.WaitGroup // messages that wait in this process
@@ -23,8 +23,8 @@ type session struct {
 	broken   <-chan struct{}         // closed when the channel is unusable
 	fail     context.CancelCauseFunc // closes broken
 
-	mu  sync.Mutex // a channel takes one request at a time
-	tag string     // of the current subscription, if there is one
+	mu            sync.Mutex // a channel takes one request at a time
+	subscriptions map[*subscription]bool
 }
 
 var errCancelled = errors.New("the broker cancelled the subscription; the queue may have been deleted")
@@ -45,7 +45,10 @@ func (c *consumer) runSession(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	s := &session{consumer: c, channel: channel, frame: frameSize(conn.Config.FrameSize), stopping: ctx.Done()}
+	s := &session{
+		consumer: c, conn: conn, channel: channel, frame: frameSize(conn.Config.FrameSize), stopping: ctx.Done(),
+		subscriptions: map[*subscription]bool{},
+	}
 	defer func() { c.warn(ctx, "channel not closed cleanly", request(context.WithoutCancel(ctx), channel.Close)) }()
 	return s.run(ctx)
 }
@@ -55,13 +58,13 @@ func (s *session) run(ctx context.Context) error {
 	defer fail(nil)
 	s.broken, s.fail = usable.Done(), fail
 	go s.watch(s.channel.NotifyClose(make(chan *amqp.Error, 1)), s.channel.NotifyCancel(make(chan string, 2)))
-	defer context.AfterFunc(ctx, func() { s.unsubscribe(usable) })()
+	defer context.AfterFunc(ctx, func() { s.unsubscribe(usable, nil) })()
 
 	holding, lose := context.WithCancelCause(ctx)
 	context.AfterFunc(usable, func() { lose(consume.ErrLost) })
-	if messages := s.subscribe(ctx); messages != nil {
+	if sub := s.subscribe(ctx); sub != nil {
 		s.policy.Fetched(ctx, nil)
-		s.receive(holding, messages)
+		s.receive(holding, sub)
 	}
 	<-holding.Done()
 	s.held.Wait()
@@ -80,66 +83,12 @@ func (s *session) watch(closed <-chan *amqp.Error, cancelled <-chan string) {
 }
 
 // receive processes messages until the subscription ends, including one that was on its way at shutdown.
-//
-// A held message uses up its subscription's prefetch count, which cannot be raised. So a new subscription replaces it.
-func (s *session) receive(ctx context.Context, messages <-chan amqp.Delivery) {
-	for d := s.next(messages); d != nil; d = s.next(messages) {
+func (s *session) receive(ctx context.Context, sub *subscription) {
+	for d := s.next(sub); d != nil; d = s.next(sub) {
 		d.process(ctx)
-		if !d.blocksFetching(ctx) {
-			continue
+		if d.blocksFetching(ctx) {
+			sub = s.fetchPast(ctx, d, sub)
 		}
-		if replacement := s.subscribe(ctx); replacement != nil {
-			for late := s.next(messages); late != nil; late = s.next(messages) { // d was settled just before the change
-				late.process(ctx)
-			}
-			messages = replacement
-		}
-	}
-}
-
-// next returns nil when the subscription has ended.
-func (s *session) next(messages <-chan amqp.Delivery) *delivery {
-	select {
-	case msg, ok := <-messages:
-		if ok {
-			return newDelivery(s, msg)
-		}
-	case <-s.broken:
-	}
-	return nil
-}
-
-// subscribe replaces the current subscription. It returns nil at shutdown or if the session has failed. The new subscription
-// comes first, because an auto-delete queue disappears with its last one.
-func (s *session) subscribe(ctx context.Context) <-chan amqp.Delivery {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if isClosed(s.stopping) {
-		return nil
-	}
-	var messages <-chan amqp.Delivery
-	tag := "txidem-" + rand.Text()
-	if !s.send(ctx, func() (err error) {
-		messages, err = s.channel.Consume(s.queue, tag, false, false, false, false, nil)
-		return err
-	}) {
-		return nil
-	}
-	s.cancel(ctx, s.tag)
-	s.tag = tag
-	return messages
-}
-
-func (s *session) unsubscribe(ctx context.Context) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.cancel(ctx, s.tag)
-	s.tag = ""
-}
-
-func (s *session) cancel(ctx context.Context, tag string) {
-	if tag != "" {
-		s.send(ctx, func() error { return s.channel.Cancel(tag, false) })
 	}
 }
 

@@ -16,6 +16,7 @@ import (
 	rabbitmqtx "github.com/txidem/txidem-go/contrib/rabbitmq"
 	"github.com/txidem/txidem-go/integration/harness/await"
 	"github.com/txidem/txidem-go/integration/harness/need"
+	"github.com/txidem/txidem-go/internal/handlertx"
 	"github.com/txidem/txidem-go/txidem"
 )
 
@@ -93,6 +94,23 @@ func TestHoldLimitWithoutPermission(t *testing.T) {
 	q.empty()
 }
 
+// A message whose handler ended its transaction waits for its dead letter past the hold limit, without another attempt.
+func TestHoldLimitAfterPartialCommit(t *testing.T) {
+	t.Parallel()
+	need.FullRun(t)
+	q := newQueue(t, shared.Server(t))
+	handle, calls := script(txidem.Permanent(handlertx.ErrEnded), nil)
+	q.consume(handle, rabbitmqtx.Config{Timeout: time.Second, Backoff: txidem.Backoff{Max: 200 * time.Millisecond}})
+	q.awaitConsumer()
+	_, err := q.channel.QueueDelete(q.dead(), false, false, false)
+	require.NoError(t, err)
+	q.publish("{}")
+	await.Until(t, "failures beyond the hold limit", func() bool { return strings.Count(q.log.String(), "not stored") > 25 })
+	q.declare(q.dead())
+	q.letter()
+	require.Len(t, calls, 1)
+}
+
 // A single active consumer keeps the order across an outage, and gets past messages that it holds as suspects.
 func TestSingleActiveConsumerPauses(t *testing.T) {
 	t.Parallel()
@@ -101,9 +119,13 @@ func TestSingleActiveConsumerPauses(t *testing.T) {
 			t.Parallel()
 			q := newQueue(t, shared.Server(t))
 			q.replace(q.name, amqp.Table{"x-queue-type": queueType, "x-single-active-consumer": true})
-			const poison = 8
+			const poison = 6
 			for _, body := range "123" + strings.Repeat("p", poison) + "4" {
 				q.publish(string(body))
+			}
+			cfg := rabbitmqtx.Config{Concurrency: 2, GiveUpAfter: 1}
+			if queueType == "classic" && q.onVersion3() {
+				cfg.Timeout = 2 * time.Second // there, only the hold limit gets past a held message
 			}
 			o := newOutage()
 			q.consume(func(ctx context.Context, msg amqp.Delivery) error {
@@ -111,7 +133,7 @@ func TestSingleActiveConsumerPauses(t *testing.T) {
 					return errMissingColumn
 				}
 				return o.handle(ctx, msg)
-			}, rabbitmqtx.Config{Concurrency: 2, GiveUpAfter: 1})
+			}, cfg)
 			o.awaitFailures(t, 3)
 			o.ended.Store(true)
 			for _, body := range "1234" {

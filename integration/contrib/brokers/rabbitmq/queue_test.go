@@ -3,6 +3,7 @@ package test
 import (
 	"cmp"
 	"context"
+	"crypto/rand"
 	"log/slog"
 	"strings"
 	"testing"
@@ -32,7 +33,7 @@ type queue struct {
 // newQueue makes a queue with the name of the test, which drops what was returned to it more than once.
 func newQueue(t *testing.T, server *rabbitserver.Server) *queue {
 	t.Helper()
-	q := &queue{t: t, server: server, dial: server.Dial, name: strings.ReplaceAll(t.Name(), "/", ".")}
+	q := &queue{t: t, server: server, dial: server.Dial, name: strings.ReplaceAll(t.Name(), "/", ".") + rand.Text()[:4]}
 	var err error
 	q.conn, err = server.Dial()
 	require.NoError(t, err)
@@ -76,6 +77,10 @@ func (q *queue) classic() {
 	_, err := q.channel.QueueDeclare(q.name, true, false, false, false, nil)
 	require.NoError(q.t, err)
 	q.declare(q.dead())
+}
+
+func (q *queue) onVersion3() bool {
+	return strings.HasPrefix(q.conn.Properties["version"].(string), "3.")
 }
 
 func (q *queue) dead() string { return q.name + ".dead" }

@@ -3,6 +3,8 @@ package test
 import (
 	"context"
 	"strconv"
+	"strings"
+	"sync"
 	"testing"
 
 	amqp "github.com/rabbitmq/amqp091-go"
@@ -40,13 +42,23 @@ func TestQuorumQueueRecreated(t *testing.T) {
 	}, rabbitmqtx.Config{})
 	q.publish("old")
 	await.Receive(t, "the old message", bodies)
-	quorum := amqp.Table{"x-queue-type": "quorum"}
-	q.replace(q.name, quorum)
+	release := sync.OnceFunc(func() { close(recreated) })
+	recreate := func() {
+		pauses := strings.Count(q.log.String(), "consumer paused")
+		_, err := q.channel.QueueDelete(q.name, false, false, false)
+		require.NoError(t, err)
+		if q.onVersion3() { // as the README's limits require
+			release()
+			await.Until(t, "the cancellation", func() bool { return strings.Count(q.log.String(), "consumer paused") > pauses })
+		}
+		q.declare(q.name)
+	}
+	recreate()
 	q.publish("new")
-	close(recreated)
+	release()
 	require.Equal(t, "new", await.Receive(t, "the new message", bodies))
 
-	q.replace(q.name, quorum)
+	recreate()
 	q.publish("newer")
 	require.Equal(t, "newer", await.Receive(t, "a message for the idle consumer", bodies))
 }
