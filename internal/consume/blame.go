@@ -43,7 +43,7 @@ func (b *breaker) observe(h *history, report *progress.Report, succeeded bool) {
 // message may have failed in the same way in an earlier delivery.
 func (b *breaker) excuse(h *history, class fault.Class, err error, retried bool) (excused bool) {
 	b.update(func() {
-		if h.held == fault.Outage && class < fault.System && h.started > b.recovered {
+		if b.endsOutage(h, class) {
 			b.outage, b.recovered = nil, b.now
 		}
 		b.unhold(h)
@@ -56,7 +56,7 @@ func (b *breaker) excuse(h *history, class fault.Class, err error, retried bool)
 		case fault.Outage:
 			excused = true
 			if h.started > b.recovered { // otherwise it belongs to the outage that has just ended
-				b.outage = err
+				b.outage, b.failed = err, b.now
 			}
 		}
 		if excused {
@@ -65,6 +65,32 @@ func (b *breaker) excuse(h *history, class fault.Class, err error, retried bool)
 		}
 	})
 	return excused
+}
+
+// endsOutage reports whether the attempt was a probe that got through.
+func (b *breaker) endsOutage(h *history, class fault.Class) bool {
+	probe := h.held == fault.Outage || b.held[fault.Outage] == 0
+	return b.outage != nil && probe && class < fault.System && h.started > b.recovered
+}
+
+// release forgets a message that leaves the process.
+func (b *breaker) release(h *history) {
+	b.update(func() {
+		failed := b.failed
+		b.unhold(h)
+		if b.outage != nil && b.held[fault.Outage] == 0 {
+			time.AfterFunc(linger, func() { b.expire(failed) })
+		}
+	})
+}
+
+// expire ends an outage unless it has caused another failure.
+func (b *breaker) expire(failed tick) {
+	b.update(func() {
+		if b.failed == failed {
+			b.outage = nil
+		}
+	})
 }
 
 // excuseProgram blames the first few failures of a run, so that a lone poison message is dead-lettered on an idle queue.

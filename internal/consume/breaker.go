@@ -19,6 +19,10 @@ const (
 
 	// MaxKept is how many messages may wait in the process, for any reason, before fetching stops.
 	MaxKept = 1000
+
+	// linger is how long an outage is still reported after its last held message has left, as in a rebalance. It lets the next
+	// message fail, which takes txidem.DefaultMaxTime. If none comes, nothing would ever show a recovery.
+	linger = 2 * txidem.DefaultMaxTime
 )
 
 var errBacklog = fmt.Errorf("%d messages are waiting for a retry or for their dead letter to be stored: see the log", MaxKept)
@@ -37,6 +41,7 @@ type breaker struct {
 
 	now       tick
 	proven    tick // the start of the latest attempt whose handler succeeded
+	failed    tick // the latest failure of an outage
 	recovered tick // the end of the latest outage
 	guarded   bool // the handler is known to use txidem
 
@@ -57,7 +62,8 @@ func newBreaker(announce func(txidem.Cause, error)) *breaker {
 func (b *breaker) suspects() int { return b.held[fault.Program] + b.held[fault.System] }
 
 func (b *breaker) admits() bool {
-	return b.outage == nil && b.suspects() < MaxSuspects && b.kept < MaxKept
+	probing := b.outage != nil && b.held[fault.Outage] > 0 // otherwise the next message is the probe
+	return !probing && b.suspects() < MaxSuspects && b.kept < MaxKept
 }
 
 // pause returns why the consumer is paused, if it is.
@@ -84,9 +90,6 @@ func (b *breaker) update(change func()) {
 	defer b.mu.Unlock()
 	b.now++
 	change()
-	if b.held[fault.Outage] == 0 {
-		b.outage = nil // no message is left to probe with
-	}
 	if b.changed != nil {
 		close(b.changed)
 		b.changed = nil

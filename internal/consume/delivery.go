@@ -83,8 +83,8 @@ func (c *Consumer) Receive(r Receipt) *Delivery {
 	return d
 }
 
-// Close stops counting the message as held, until it fails again. A pause ends with its last held message.
-func (d *Delivery) Close() { d.c.breaker.update(func() { d.c.breaker.unhold(&d.history) }) }
+// Close stops counting the message as held, until it fails again.
+func (d *Delivery) Close() { d.c.breaker.release(&d.history) }
 
 // Sleep waits for the verdict's delay; a held message wakes as soon as the system works. It returns false when ctx has ended.
 func (d *Delivery) Sleep(ctx context.Context, v Verdict) bool {

@@ -42,7 +42,11 @@ func TestLostMessageIsReplacedAsProbe(t *testing.T) {
 			require.Equal(t, 1, b.fetched)
 			b.extendErr = ErrLost
 		})
-		b.after(time.Minute, func() { require.Equal(t, 2, b.fetched) })
+		b.after(linger/2, func() {
+			require.Equal(t, 2, b.fetched)
+			require.Equal(t, []txidem.ConsumerEventKind{"started", "paused"}, b.events)
+		})
+		b.after(linger, func() { require.Equal(t, []txidem.ConsumerEventKind{"started", "paused", "resumed"}, b.events) })
 	})
 }
 

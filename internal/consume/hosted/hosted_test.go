@@ -36,6 +36,7 @@ func TestSuspendedDeliveriesAreBoundedAndExpire(t *testing.T) {
 		time.Sleep(2 * grace)
 		require.ErrorIs(t, health.Err(), io.EOF, "a resumed delivery does not expire")
 		resumed.Close()
+		time.Sleep(grace) // the policy waits for another message before it ends the pause
 		require.NoError(t, health.Err(), "the others went to another process")
 	})
 }
