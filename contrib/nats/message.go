@@ -84,7 +84,7 @@ func (m *message) DeadLetter(ctx context.Context, reason string) error {
 		return err
 	}
 	if chosen > 0 {
-		m.warn(ctx, "dead letter has no room for all Txidem headers", slog.String("subject", m.msg.Subject()))
+		m.warn(ctx, "dead letter too large for all Txidem headers", slog.String("subject", m.msg.Subject()))
 	}
 	m.deadLettered = true
 	return nil

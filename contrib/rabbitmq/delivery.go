@@ -22,7 +22,7 @@ type delivery struct {
 	stranded  chan struct{} // receives each failure of GiveBack
 }
 
-var errNoRoom = errors.New("the message's headers leave no room in the frame for a retry: shorten them or raise frame_max")
+var errHeadersTooLarge = errors.New("the message's headers are too large to republish it: shorten them or raise frame_max")
 
 func newDelivery(s *session, msg amqp.Delivery) *delivery {
 	msg, tries := restore(msg, s.queue)
@@ -59,7 +59,7 @@ func (d *delivery) Ack(ctx context.Context) error {
 func (d *delivery) Delay(ctx context.Context, v consume.Verdict) error {
 	msg := d.retry(v.Counted)
 	if !d.frame.fitsDelayed(msg, d.queue) {
-		return errNoRoom
+		return errHeadersTooLarge
 	}
 	return d.replace(ctx, func() error { return d.publishDelayed(ctx, v.After, msg) })
 }
@@ -94,7 +94,7 @@ func (d *delivery) GiveBack(ctx context.Context, v consume.Verdict) error {
 // requeue is Delay for a message that must not stay unacked. One that is too large for a delay queue goes straight to the
 // source. One that is too large for that as well is dead-lettered, before the delivery limit drops it.
 func (d *delivery) requeue(ctx context.Context, tries int, delay time.Duration) error {
-	if err := d.Delay(ctx, consume.Verdict{Counted: tries, After: delay}); !errors.Is(err, errNoRoom) {
+	if err := d.Delay(ctx, consume.Verdict{Counted: tries, After: delay}); !errors.Is(err, errHeadersTooLarge) {
 		return err
 	}
 	msg := d.retry(tries)
@@ -105,7 +105,7 @@ func (d *delivery) requeue(ctx context.Context, tries int, delay time.Duration) 
 	return d.replace(ctx, func() error {
 		reported := d.policy.Receive(consume.Receipt{Attrs: d.attrs()})
 		defer reported.Close()
-		_, err := reported.DeadLetter(ctx, consume.Verdict{Err: txidem.Permanent(errNoRoom)}, d.DeadLetter)
+		_, err := reported.DeadLetter(ctx, consume.Verdict{Err: txidem.Permanent(errHeadersTooLarge)}, d.DeadLetter)
 		return err
 	})
 }

@@ -71,7 +71,7 @@ func TestRestartsDuringPause(t *testing.T) {
 		require.NoError(t, stop())
 		q.empty()
 	}
-	restartWith(131_000, 1) // no room to record its route
+	restartWith(131_000, 1) // too large to record its route
 	require.Len(t, q.letter().Headers["big"], 131_000)
 	q.empty()
 }
