@@ -83,10 +83,7 @@ test/vet: ## txidemvet, which must also find nothing in this repository's handle
 test/harness: ## the test harness and the fault proxy
 	$(GOTEST) $(FLAGS) ./integration/harness/... ./integration/pgproxy
 
-test/soak/policy: ## each broker through a three-minute outage, bad releases, poison runs and a backlog of 100,000
-	go test -count=1 -timeout 60m -p 5 -parallel 6 -v -run TestPolicy $(BROKERS)/...
-
-bench: ## the benchmarks' own code
+test/bench: ## the benchmarks' own code
 	$(GOTEST) $(FLAGS) ./integration/bench/... ./integration/contrib/peers
 
 test/install: test/imports ## install every shipped module from a git URL and from module zips; fails on a stale pin
@@ -127,6 +124,9 @@ soak/crash: ## 200 server kills and 200 worker kills
 
 soak/failover: ## 50 failovers to a stalled synchronous standby
 	cd integration && FAULTS_STALLS=50 go test -count=1 -timeout 90m -v -run TestFailoverToAStalledStandby ./faults
+
+soak/policy: ## each broker through a three-minute outage, bad releases, poison runs and a backlog of 100,000
+	go test -count=1 -timeout 60m -p 5 -parallel 6 -v -run TestPolicy $(BROKERS)/...
 
 bench: ## all ways of processing a message against a plain transaction; writes bench/result.json and chart.svg (9 minutes)
 	cd integration && go run ./bench -json bench/result.json -chart bench/chart.svg $(ARGS)
