@@ -45,7 +45,7 @@ func decodeLayers[M any](layers []layer) (m M, err error) {
 		return m, fmt.Errorf("the body is %s, which %T does not read: %s", outer.wrapper.name, m, outer.wrapper.remedy)
 	}
 	m, err = decodeLayers[M](inner)
-	if err == nil && filled(reflect.ValueOf(m)) == 0 {
+	if err == nil && filled(reflect.ValueOf(m)) == 0 && !namesAField[M](inner[len(inner)-1]) {
 		err = fmt.Errorf("the payload sets no field of %T: check which events are routed to this queue", m)
 	}
 	if err != nil {

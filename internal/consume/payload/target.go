@@ -1,6 +1,7 @@
 package payload
 
 import (
+	"bytes"
 	"cmp"
 	"encoding/json"
 	"fmt"
@@ -20,28 +21,93 @@ func readsWrapper[M any](outer layer, inner []layer) (bool, error) {
 	if reflect.PointerTo(t).Implements(reflect.TypeFor[json.Unmarshaler]()) {
 		return probe[M](outer, inner), nil
 	}
-	return describes(t, outer, inner)
+	return describes[M](t, outer, inner)
 }
 
 // describes decides for a plain struct, by its field names. One shared name proves nothing, because payloads also have
 // fields such as "id" and "message".
-func describes(t reflect.Type, outer layer, inner []layer) (bool, error) {
-	w, fields := outer.wrapper, fieldNames(t)
-	inPayload := func(f string) bool { return slices.ContainsFunc(inner, func(l layer) bool { return l.has(f) }) }
-	foreign := slices.DeleteFunc(slices.Clone(fields), func(f string) bool { return outer.has(f) || containsFold(w.optional, f) })
+func describes[M any](t reflect.Type, outer layer, inner []layer) (bool, error) {
+	w, m := outer.wrapper, match(t, outer, inner)
+	if w.remedy != "" {
+		return m.readsRejected(outer, inner[0]), nil
+	}
 	switch {
-	case slices.ContainsFunc(foreign, inPayload) && (w.remedy == "" || !containsFold(fields, w.content)):
+	case m.payload > 0 && m.signed && m.wrapper > 0:
+		return fillsMore[M](outer, inner)
+	case m.payload > 0:
 		return false, nil
-	case slices.ContainsFunc(fields, func(f string) bool { return slices.Contains(w.signature, f) }):
+	case m.signed && m.wrapper == 0 && m.both > 1 && m.neither > 0: // or a payload that omits a field
+		return false, ambiguous[M](w)
+	case m.signed:
 		return true, nil
-	case len(foreign) > 0:
+	case m.neither > 0:
 		return false, nil
-	case w.remedy != "" || containsFold(fields, w.content) || !slices.ContainsFunc(fields, inPayload):
+	case m.content || m.both+m.bothOptional == 0:
 		return true, nil
-	case len(slices.DeleteFunc(fields, inPayload)) == 0:
+	case m.wrapper == 0:
 		return false, nil
 	}
-	return false, fmt.Errorf("the body is %s, and %s matches both it and its payload: use a type with a %q field", w.name, t, w.content)
+	return false, ambiguous[M](w)
+}
+
+// overlap counts the fields of a struct by where their names occur.
+type overlap struct {
+	wrapper, payload, both, neither int
+	bothOptional                    int  // in the payload, and optional but absent in the wrapper
+	signed, content                 bool // a field is in the wrapper's signature, or is its content
+}
+
+func match(t reflect.Type, outer layer, inner []layer) (m overlap) {
+	w := outer.wrapper
+	for _, f := range fieldNames(t) {
+		m.signed, m.content = m.signed || slices.Contains(w.signature, f), m.content || strings.EqualFold(f, w.content)
+		inPayload := slices.ContainsFunc(inner, func(l layer) bool { return l.has(f) })
+		switch optional := containsFold(w.optional, f); {
+		case inPayload && outer.has(f):
+			m.both++
+		case inPayload && optional:
+			m.bothOptional++
+		case inPayload:
+			m.payload++
+		case outer.has(f) || optional:
+			m.wrapper++
+		default:
+			m.neither++
+		}
+	}
+	return m
+}
+
+// readsRejected decides for a wrapper that is never unwrapped. An event without a payload object is itself the message if it
+// has most of the fields.
+func (m overlap) readsRejected(outer, content layer) bool {
+	if m.payload > 0 {
+		return m.content && m.signed
+	}
+	bare := outer.wrapper.content != "" && content.members == nil && !outer.has("data_base64") &&
+		!bytes.HasPrefix(content.body, []byte(`"`))
+	return m.signed || m.neither == 0 || bare && m.wrapper > m.neither
+}
+
+// fillsMore decides for a struct with fields of both the wrapper and the payload.
+func fillsMore[M any](outer layer, inner []layer) (bool, error) {
+	whole, wholeErr := try[M](outer.body)
+	payload, payloadErr := decodeLayers[M](inner)
+	more := filled(reflect.ValueOf(whole)) - filled(reflect.ValueOf(payload))
+	if wholeErr == nil && (payloadErr != nil || more == 0) {
+		return false, ambiguous[M](outer.wrapper)
+	}
+	return wholeErr == nil && more > 0, nil
+}
+
+func ambiguous[M any](w *wrapper) error {
+	return fmt.Errorf("the body is %s, and %s matches both it and its payload: use a type with a %q field and no payload fields",
+		w.name, reflect.TypeFor[M](), w.content)
+}
+
+// namesAField reports whether the struct M has a field for a member of l.
+func namesAField[M any](l layer) bool {
+	return slices.ContainsFunc(fieldNames(indirect(reflect.TypeFor[M]())), l.has)
 }
 
 // probe decides for a struct with an UnmarshalJSON, by experiment: M reads the wrapper if blanking the signature changes

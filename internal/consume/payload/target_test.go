@@ -110,3 +110,27 @@ func TestPayloadsThatShareNamesWithTheWrapper(t *testing.T) {
 	decodes(t, event(`{"id":"a","account":"x"}`), struct{ ID, Account string }{"a", "x"})
 	rejects[struct{ ID, Account string }](t, event(plain), "matches both")
 }
+
+func TestWrapperTypesWithOtherFields(t *testing.T) {
+	t.Parallel()
+	type typedEvent struct {
+		ID, Type string
+		Detail   payment
+	}
+	type notification struct{ MessageID, Message, ID string }
+	type tick struct{ ID, DetailType string }
+	type change struct{ ID, Op, Note string }
+	type signal struct{ ID, Type, Tenant string }
+	decodes(t, event(`{"id":"a","type":"card","cents":5}`), typedEvent{ID: "e", Detail: paid})
+	decodes(t, sns(plain), notification{MessageID: "n", Message: plain})
+	decodes(t, event(`{}`), tick{ID: "e"})
+	decodes(t, `{"id":"a","op":"edit","source":"ui","before":1,"after":2}`, change{ID: "a", Op: "edit"})
+	decodes(t, `{"specversion":"1.0","id":"e","source":"/shop","type":"paid"}`, signal{ID: "e", Type: "paid"})
+}
+
+func TestSparsePayloads(t *testing.T) {
+	t.Parallel()
+	type chat struct{ MessageID, Message, To string }
+	rejects[chat](t, sns(`{"messageId":"a","message":"hi"}`), "matches both")
+	decodes(t, sns(`{"cents":0}`), payment{})
+}

@@ -61,7 +61,7 @@ var wrappers = []*wrapper{
 		required:  []string{"detail-type", "source", "detail"},
 		optional:  []string{"version", "id", "account", "time", "region", "resources", "replay-name"},
 		content:   "detail",
-		signature: []string{"detail", "Detail", "detail-type"},
+		signature: []string{"detail", "Detail", "detail-type", "DetailType"},
 	},
 	{
 		name:      "a CloudEvents envelope",
