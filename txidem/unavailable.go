@@ -10,7 +10,8 @@ import (
 
 // Unavailable marks a handler's error as an outage of something that every message needs, such as a payment provider.
 // [Settle] sets [Settlement.System] for it, and the broker adapters pause until a retry of the message ends otherwise. Do not
-// use it for an error that one message can cause: that message would block the consumer. PostgreSQL's outages need no mark.
+// use it for an error that one message can cause: that message would block the consumer.
+// txidem marks the outages of the connections that it takes itself.
 //
 // It returns nil for nil. The error's text and chain are unchanged.
 func Unavailable(err error) error {

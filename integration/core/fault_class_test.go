@@ -2,8 +2,10 @@ package core
 
 import (
 	"context"
+	"database/sql/driver"
 	"maps"
 	"net"
+	"strings"
 	"testing"
 	"time"
 
@@ -12,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/txidem/txidem-go/integration/harness/fixture"
+	"github.com/txidem/txidem-go/integration/harness/pgbouncer"
 	"github.com/txidem/txidem-go/internal/fault"
 	"github.com/txidem/txidem-go/internal/progress"
 	"github.com/txidem/txidem-go/txidem"
@@ -56,9 +59,32 @@ func TestOutagesAreSystemFailures(t *testing.T) {
 			defer w.AllowConnections(true)
 			for entry, deliver := range everyEntryPoint() {
 				_, err := deliver(t.Context(), w.Guard, w.Pool, entry)
-				requireClass(t, fault.Outage, err, entry)
+				want := fault.Outage
+				if name == "no connections" && strings.HasPrefix(entry, "Claim") {
+					want = fault.System // the caller's own connection could be to a database that only this message needs
+				}
+				requireClass(t, want, err, entry)
 			}
 		})
+	}
+}
+
+func TestOutageBehindPgBouncer(t *testing.T) {
+	t.Parallel()
+	w := fixture.New(t, oneAttempt, func(w *fixture.World) {
+		bouncer := pgbouncer.Start(t, w.DB.DSN(), "query_wait_timeout = 0.1")
+		w.Pool = w.DB.Pool(t, fixture.ExecMode(pgx.QueryExecModeExec), func(c *pgxpool.Config) { bouncer.Through(c.ConnConfig) })
+	})
+	direct := w.DB.Pool(t)
+	require.NoError(t, direct.Ping(t.Context()))
+	w.AllowConnections(false)
+	defer w.AllowConnections(true)
+	_, err := direct.Exec(t.Context(), `SELECT pg_terminate_backend(pid, 60000) FROM pg_stat_activity
+		WHERE datname = current_database() AND pid <> pg_backend_pid()`)
+	require.NoError(t, err)
+	for entry, deliver := range everyEntryPoint() {
+		_, err := deliver(t.Context(), w.Guard, w.Pool, entry)
+		require.True(t, txidem.Settle(err, 1).System, "%s: %v", entry, err)
 	}
 }
 
@@ -86,6 +112,8 @@ func TestClassesOfHandlerFailures(t *testing.T) {
 		`PERFORM missing FROM biz`:                       fault.Program,
 		`PERFORM FROM missing`:                           fault.Program,
 		`PERFORM pg_terminate_backend(pg_backend_pid())`: fault.System,
+		`INSERT INTO monthly VALUES (1)`:                 fault.Program,
+		`RAISE configuration_limit_exceeded`:             fault.Message,
 		`RAISE disk_full`:                                fault.System,
 		`RAISE unique_violation`:                         fault.Message,
 		`PERFORM to_tsquery('a b &')`:                    fault.Message,
@@ -93,6 +121,7 @@ func TestClassesOfHandlerFailures(t *testing.T) {
 		t.Run(statement, func(t *testing.T) {
 			t.Parallel()
 			w := fixture.New(t, oneAttempt)
+			w.Exec(`CREATE TABLE monthly (month int) PARTITION BY LIST (month)`)
 			w.Exec(`CREATE FUNCTION fail() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN ` + statement + `; RETURN NEW; END $$;
 				CREATE TRIGGER fail BEFORE INSERT ON biz FOR EACH ROW EXECUTE FUNCTION fail()`)
 			for entry, deliver := range fixture.EntryPoints {
@@ -120,6 +149,7 @@ func TestOtherDependenciesNeedAMark(t *testing.T) {
 	refused := &net.OpError{Op: "dial", Err: net.ErrClosed}
 	for own, want := range map[error]fault.Class{
 		refused: fault.Message, context.DeadlineExceeded: fault.Message, txidem.Unavailable(refused): fault.Outage,
+		driver.ErrBadConn: fault.System,
 	} {
 		_, err := w.Guard.Process(t.Context(), "m", func(context.Context, pgx.Tx) error { return own })
 		requireClass(t, want, err, "Process")

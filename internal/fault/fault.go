@@ -53,11 +53,11 @@ func Of(err error) Class {
 	switch {
 	case handlertx.PermanentMisuse(err):
 		return Program
-	case errors.Is(err, ErrOutage), pgerr.OfConnecting(err):
+	case errors.Is(err, ErrOutage):
 		return Outage
-	case errors.Is(err, errSystem), handlertx.IsSetup(err), pgerr.Away(err), pgerr.CannotWrite(err), pgerr.TableLocked(err):
+	case errors.Is(err, errSystem), handlertx.IsSetup(err), pgerr.Disconnected(err), pgerr.CannotWrite(err), pgerr.TableLocked(err):
 		return System
-	case pgerr.OfSchema(err):
+	case pgerr.OfSchema(err), pgerr.NoPartition(err):
 		return Program
 	default:
 		return Message

@@ -33,6 +33,7 @@ const (
 	Protocol            = "08P01" // in the simple protocol a NUL or invalid UTF-8 too
 	QueryCanceled       = "57014" // statement_timeout, or a cancel from outside
 	TooManyConnections  = "53300"
+	LimitExceeded       = "53400" // of one statement, such as temp_file_limit
 	UnknownDatabase     = "3D000"
 	FeatureNotSupported = "0A000" // "cached plan must not change result type" is one
 	UnknownStatement    = "26000" // a prepared statement is gone
@@ -121,26 +122,6 @@ func refusedForNow(state string) bool {
 	}
 }
 
-// OfConnecting reports whether pgx could not open a connection, for whatever reason.
-func OfConnecting(err error) bool { return errors.As(err, new(*pgconn.ConnectError)) }
-
-// CannotWrite reports whether the server is read-only, has run out of disk or memory, or has an I/O error.
-func CannotWrite(err error) bool {
-	state := State(err)
-	return state == ReadOnly || class(state) == classResources || class(state) == classSystem
-}
-
-// OfSchema reports whether a statement is malformed, or needs an object or a privilege that is missing. A row that violates
-// a row security policy, and a malformed search query, have SQLSTATEs of the same class but depend on the data.
-func OfSchema(err error) bool {
-	var pgErr *pgconn.PgError
-	if errors.As(err, &pgErr) && (pgErr.Routine == "ExecWithCheckOptions" || pgErr.File == "tsquery.c") {
-		return false
-	}
-	of := class(State(err))
-	return of == classSyntax || of == classSchema
-}
-
 // Unavailable reports whether the server lacks a function or view, or the role may not use it.
 func Unavailable(err error) bool {
 	state := State(err)
@@ -198,12 +179,6 @@ func HasText(err error, text string) bool {
 func OnTable(err error) bool {
 	var pgErr *pgconn.PgError
 	return errors.As(err, &pgErr) && pgErr.Where == ""
-}
-
-// TableLocked reports whether lock_timeout ended a wait for a table, as during a migration. NOWAIT has the same SQLSTATE.
-func TableLocked(err error) bool {
-	var pgErr *pgconn.PgError
-	return errors.As(err, &pgErr) && pgErr.Code == LockNotAvailable && pgErr.Routine == "ProcessInterrupts" && OnTable(err)
 }
 
 // Unsent reports whether pgx refused a batch before any statement of it was run: it could not prepare or encode one.
