@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/txidem/txidem-go/internal/consume"
+	"github.com/txidem/txidem-go/internal/fault"
 	"github.com/txidem/txidem-go/txidem"
 )
 
@@ -45,11 +46,16 @@ func (l *lane) tryBatch(ctx context.Context, batch []*delivery) {
 		}
 		return
 	}
+	l.size = 1
+	if fault.Of(errs[0]) == fault.Outage {
+		batch[0].decide(batch[0].Judge(ctx, errs[0]))
+		return
+	}
 	s := l.policy.Backoff.Settle(errs[0], 1)
 	if !s.InFlight {
 		batch[0].Log(ctx, slog.LevelWarn, "batch failed; retrying one record at a time", errs[0], slog.Duration("after", s.After))
 	}
-	l.size, batch[0].due = 1, time.Now().Add(s.After)
+	batch[0].due = time.Now().Add(s.After)
 }
 
 // finish carries out the final verdicts of a batch, and returns their number.

@@ -93,7 +93,7 @@ func (c *consumer) run(ctx context.Context, opts []kgo.Opt, cfg *Config) error {
 func (c *consumer) consume(ctx context.Context, client *kgo.Client) error {
 	c.every(ctx, c.subscription.commitInterval, func() { c.commit(ctx, client, c.partitions()) })
 	c.every(ctx, option[time.Duration](client, kgo.MetadataMinAge), func() { c.monitor(ctx, client) })
-	for c.policy.Admit(ctx) {
+	for c.policy.AdmitPartition(ctx) {
 		c.poll(ctx, client)
 	}
 	c.running.Wait()

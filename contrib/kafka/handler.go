@@ -25,7 +25,8 @@ func JSON[M any](handle func(context.Context, M) error) Handler {
 	return consume.JSON(pkg, contents, handle)
 }
 
-// JSONBatch is [JSON] for batches. handle receives the records that could be decoded.
+// JSONBatch is [JSON] for batches. handle receives the records that could be decoded. Their headers are available through
+// txidem.HeaderReader only.
 func JSONBatch[M any](handle func(context.Context, []M) []txidem.Result) BatchHandler {
 	if handle == nil {
 		panic("kafkatx: JSONBatch needs a handler")

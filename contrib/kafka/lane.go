@@ -56,7 +56,7 @@ func (d *delivery) wait(ctx context.Context) {
 
 // run takes the next records from the buffer, and returns when all that it took are finished or ctx has ended.
 func (l *lane) run(ctx context.Context) {
-	if l.policy.Admit(ctx) {
+	if l.policy.AdmitPartition(ctx) {
 		l.receive(l.size)
 	}
 	for len(l.open) > 0 && ctx.Err() == nil {
@@ -119,7 +119,7 @@ func (l *lane) next() *delivery {
 	if i == 0 || i < len(l.open) && l.open[i].judged() {
 		return l.open[i]
 	}
-	admitting, _ := l.policy.Admitting()
+	admitting := l.policy.MayPass(i)
 	if admitting && i == len(l.open) {
 		l.receive(1)
 	}

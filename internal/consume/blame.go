@@ -1,9 +1,11 @@
 package consume
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/txidem/txidem-go/internal/fault"
+	"github.com/txidem/txidem-go/internal/pgerr"
 	"github.com/txidem/txidem-go/internal/progress"
 )
 
@@ -19,6 +21,8 @@ type history struct {
 	started   tick        // the start of the latest attempt
 	suspected tick        // a success that starts after this shows that the system works
 	outrun    bool        // there was such a success before the latest attempt started
+	committed bool        // see Verdict.Committed
+	surplus   bool        // MaxSuspects others were held before it
 }
 
 // begin records the start of an attempt.
@@ -41,27 +45,32 @@ func (b *breaker) observe(h *history, report *progress.Report, succeeded bool) {
 
 // excuse records the result of an attempt, and reports whether it is a failure that does not count. retried says that the
 // message may have failed in the same way in an earlier delivery.
-func (b *breaker) excuse(h *history, class fault.Class, err error, retried bool) (excused bool) {
+func (b *breaker) excuse(h *history, class fault.Class, v Verdict, retried bool) (excused bool) {
 	b.update(func() {
 		if b.endsOutage(h, class) {
 			b.outage, b.recovered = nil, b.now
+		}
+		if h.held == fault.Message {
+			h.surplus = b.suspects() >= MaxSuspects
+		}
+		if b.suspects() < MaxSuspects {
+			b.slowedAt = time.Now()
 		}
 		b.unhold(h)
 		switch class {
 		case fault.Message:
 		case fault.Program:
-			excused = b.excuseProgram(h, err, retried)
+			excused = b.excuseProgram(h, v.Err, retried)
 		case fault.System:
-			excused = b.excuseSystem(h, err)
+			excused = b.excuseSystem(h, v.Err)
 		case fault.Outage:
 			excused = true
 			if h.started > b.recovered { // otherwise it belongs to the outage that has just ended
-				b.outage, b.failed = err, b.now
+				b.outage, b.failed = v.Err, b.now
 			}
 		}
 		if excused {
-			h.held = class
-			b.held[class]++
+			b.hold(h, class, v.Committed)
 		}
 	})
 	return excused
@@ -98,13 +107,24 @@ func (b *breaker) excuseProgram(h *history, err error, retried bool) bool {
 	if h.suspected == 0 {
 		h.suspected = h.started
 		// A broker redelivers poison messages in a row, after the healthy ones around them are gone. That is no new run.
-		h.outrun = b.proven > h.started || retried && b.proven != 0 && b.run <= tolerated
+		first := b.firstOccurrence(err, h.started)
+		h.outrun = b.proven > h.started || retried && b.proven > first && b.run <= tolerated
 	}
 	if h.outrun {
 		return false
 	}
 	b.run, b.suspect = b.run+1, err
 	return b.run > tolerated
+}
+
+// firstOccurrence returns the start of the first attempt that failed with the same error from the server.
+func (b *breaker) firstOccurrence(err error, started tick) tick {
+	if len(b.firstSeen) >= MaxKept {
+		clear(b.firstSeen)
+	}
+	text := pgerr.ServerText(err)
+	b.firstSeen[text] = cmp.Or(b.firstSeen[text], started)
+	return b.firstSeen[text]
 }
 
 // excuseSystem asks for a new success before each failure that it counts.
@@ -116,11 +136,22 @@ func (b *breaker) excuseSystem(h *history, err error) bool {
 	return !h.outrun
 }
 
+func (b *breaker) hold(h *history, class fault.Class, committed bool) {
+	h.held, h.committed = class, committed
+	b.held[class]++
+	if committed {
+		b.committed++
+	}
+}
+
 func (b *breaker) unhold(h *history) {
 	if h.held != fault.Message {
 		b.held[h.held]--
-		h.held = fault.Message
 	}
+	if h.committed {
+		b.committed--
+	}
+	h.held, h.committed = fault.Message, false
 }
 
 // cleared reports whether the system has been seen to work since a held message failed.

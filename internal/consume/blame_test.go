@@ -73,7 +73,8 @@ func TestOutageCountsAgainstNoMessage(t *testing.T) {
 		}))
 		s.after(time.Minute-time.Second, func() {
 			require.ErrorIs(t, health.Err(), s.err)
-			require.LessOrEqual(t, s.fetched-len(s.acked), MaxSuspects+s.Concurrency)
+			searched := map[error]int{errDown: 0, errDiskFull: MaxSuspects + 50}
+			require.LessOrEqual(t, s.fetched-len(s.acked), searched[s.err]+s.Concurrency)
 		})
 		s.after(10*time.Second, func() {
 			require.Len(t, s.acked, messages)
@@ -148,5 +149,44 @@ func TestHandlerThatCommittedIsNotAckedAsDuplicate(t *testing.T) {
 		b.after(time.Minute, func() { require.Len(t, b.dead, 10+tolerated) })
 		stop()
 		require.Len(t, b.dead, 20)
+	})
+}
+
+func TestLongPoisonRunDoesNotStall(t *testing.T) {
+	t.Parallel()
+	forEachScenario(t, []error{errColumn, errDiskFull}, func(t *testing.T, s scenario) {
+		t.Helper()
+		s.consume(s.Config, s.failing(func(id int) bool { return id < 60 }))
+		s.after(time.Minute, func() { require.Equal(t, messages-60, len(s.acked)-len(s.dead)) })
+	})
+}
+
+func TestRetriedMessagesRevealABadRelease(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		b, tried := newBroker(t, 50), map[int]bool{}
+		health, _ := b.consume(Config{GiveUpAfter: 3}, func(_ context.Context, id int) error {
+			switch {
+			case id == 0:
+				return nil
+			case tried[id]:
+				return errColumn
+			}
+			tried[id] = true
+			return errDeclined
+		})
+		b.after(time.Minute, func() {
+			require.LessOrEqual(t, len(b.dead), tolerated)
+			require.ErrorIs(t, health.Err(), errColumn)
+		})
+	})
+}
+
+func TestHandlerThatCommitsEndsTheSearch(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		b := newBroker(t, messages)
+		b.consume(Config{}, func(context.Context, int) error { return handlertx.ErrEnded })
+		b.after(time.Minute, func() { require.Equal(t, tolerated+MaxSuspects, b.fetched) })
 	})
 }

@@ -14,9 +14,6 @@ const (
 	// tolerated is how many suspect failures in a row do not pause the consumer.
 	tolerated = 3
 
-	// MaxSuspects is how many messages are held while the consumer looks for one that succeeds.
-	MaxSuspects = 32
-
 	// MaxKept is how many messages may wait in the process, for any reason, before fetching stops.
 	MaxKept = 1000
 
@@ -49,6 +46,10 @@ type breaker struct {
 	kept int
 	run  int // suspect failures since a handler last succeeded
 
+	committed int             // held messages whose handler committed by itself
+	slowedAt  time.Time       // when the suspects reached MaxSuspects
+	firstSeen map[string]tick // when each schema error first occurred
+
 	outage, suspect, broker error
 
 	untried      int // messages dead-lettered without an attempt since untriedSince
@@ -56,15 +57,10 @@ type breaker struct {
 }
 
 func newBreaker(announce func(txidem.Cause, error)) *breaker {
-	return &breaker{announce: announce, held: map[fault.Class]int{}}
+	return &breaker{announce: announce, held: map[fault.Class]int{}, firstSeen: map[string]tick{}}
 }
 
 func (b *breaker) suspects() int { return b.held[fault.Program] + b.held[fault.System] }
-
-func (b *breaker) admits() bool {
-	probing := b.outage != nil && b.held[fault.Outage] > 0 // otherwise the next message is the probe
-	return !probing && b.suspects() < MaxSuspects && b.kept < MaxKept
-}
 
 // pause returns why the consumer is paused, if it is.
 func (b *breaker) pause() (txidem.Cause, error) {

@@ -73,14 +73,6 @@ func (c *Consumer) Keep(wait func()) {
 // Wait returns when the messages that Process kept are settled or given back. Process must not be running.
 func (c *Consumer) Wait() { c.kept.Wait() }
 
-// Admit waits until the adapter may fetch. It returns false when ctx has ended.
-func (c *Consumer) Admit(ctx context.Context) bool {
-	return c.breaker.await(ctx, nil, c.breaker.admits)
-}
-
-// Admitting is Admit without waiting. The channel is closed when the result may have changed.
-func (c *Consumer) Admitting() (bool, <-chan struct{}) { return c.breaker.poll(c.breaker.admits) }
-
 // Fetched takes the error of a fetch or reconnect that will be repeated, or nil when the broker has responded. An error is
 // logged and makes the consumer unhealthy until the next nil; Fetched then waits a second.
 func (c *Consumer) Fetched(ctx context.Context, err error) {

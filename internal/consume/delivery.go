@@ -49,8 +49,8 @@ type Verdict struct {
 	// Counted is how many of the message's attempts have counted, for brokers whose delivery count can be set.
 	Counted int
 
-	// Passable says that a held message would have been dead-lettered by now, had its failures counted. While the consumer
-	// is Admitting, an ordered source tries the next message, to find out whether any succeeds.
+	// Passable says that a held message would have been dead-lettered by now, had its failures counted. If MayPass
+	// agrees, an ordered source tries the next message, to find out whether any succeeds.
 	Passable bool
 
 	// Committed says that the handler may have committed the record with half of its work. Its next delivery would be acked as
@@ -105,7 +105,7 @@ func (d *Delivery) Judge(ctx context.Context, err error) Verdict {
 		d.final = err
 	}
 	switch {
-	case d.c.breaker.excuse(&d.history, class, err, d.receipt.Attempt > 1 && !permanent):
+	case d.c.breaker.excuse(&d.history, class, v, d.receipt.Attempt > 1 && !permanent):
 		return d.hold(ctx, v, class, permanent)
 	case err == nil:
 		v.Action = Ack

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"log/slog"
 	"time"
+
+	"github.com/txidem/txidem-go/internal/fault"
 )
 
 var (
@@ -80,7 +82,14 @@ func (j *job) close() {
 	j.Close()
 }
 
-func (j *job) sleep(ctx context.Context) bool { return j.Sleep(ctx, j.verdict) }
+// sleep leaves frequent probing to the first MaxSuspects held messages. A success of theirs wakes the others.
+func (j *job) sleep(ctx context.Context) bool {
+	v := j.verdict
+	if v.Action == Hold && j.history.surplus && j.history.held != fault.Outage {
+		v.After = j.c.Backoff.Delay(j.holds)
+	}
+	return j.Sleep(ctx, v)
+}
 
 // await keeps the message alive during wait, and gives it back if wait returns false.
 func (j *job) await(ctx context.Context, wait func(context.Context) bool) (ok bool) {

@@ -37,7 +37,6 @@ func consumeSingly(ctx context.Context, opts []kgo.Opt, handle suite.Handler, cf
 
 // consumeInBatches fails the rest of a batch when the database is unavailable, as txidem.WrapBatch does.
 func consumeInBatches(ctx context.Context, opts []kgo.Opt, handle suite.Handler, cfg *kafkatx.Config) error {
-	cfg.BatchSize = 32 // the suite counts failures to tell when the search for a healthy record is over
 	return kafkatx.ConsumeBatches(ctx, opts, kafkatx.JSONBatch(func(ctx context.Context, batch []suite.Payment) []txidem.Result {
 		results := make([]txidem.Result, len(batch))
 		var err error

@@ -4,9 +4,12 @@ import (
 	"context"
 	"encoding/json"
 	"slices"
+	"strconv"
+	"sync/atomic"
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/txidem/txidem-go/integration/harness/need"
@@ -17,7 +20,7 @@ const (
 	// lossLimit is how many messages a bad release may dead-letter.
 	lossLimit = 10
 
-	// pastSearch is more failed attempts than the policy's search for a message that succeeds takes.
+	// pastSearch is more failed attempts than it takes to hold consume.MaxSuspects messages.
 	pastSearch = 250
 )
 
@@ -52,14 +55,23 @@ func columnDropped(t *testing.T, b Broker) {
 	t.Helper()
 	w := newWorld(t, b)
 	w.backoff.Max = 20 * time.Millisecond
-	c := w.consume(w.handle)
+	var repair atomic.Bool
+	var previous atomic.Int64
+	c := w.consume(func(ctx context.Context, p Payment) error {
+		// Repair before an older message is retried. A repair between that and the next attempt may reorder the two.
+		if id, _ := strconv.ParseInt(p.ID, 10, 64); id <= previous.Swap(id) && repair.CompareAndSwap(true, false) {
+			_, err := w.pool.Exec(ctx, `ALTER TABLE booked RENAME payment TO id`)
+			assert.NoError(t, err)
+		}
+		return w.handle(ctx, p)
+	})
 	w.Publish(payments(none, ids(0, 5)...))
 	w.awaitSuccesses(c, 5)
 	w.exec(`ALTER TABLE booked RENAME id TO payment`)
 	w.Publish(payments(none, ids(5, 60)...))
 	w.awaitFailures(c, pastSearch, lossLimit)
 	require.ErrorContains(t, c.health.Err(), "42703")
-	w.exec(`ALTER TABLE booked RENAME payment TO id`)
+	repair.Store(true)
 	w.requireRest(c, 60)
 }
 
@@ -97,4 +109,22 @@ func poisonRun(d defect) func(*testing.T, Broker) {
 		w.requireEffects(slices.Concat(before, after))
 		require.NoError(t, c.health.Err())
 	}
+}
+
+// replay has more poison messages than consume.MaxSuspects, with only duplicates between them.
+func replay(t *testing.T, b Broker) {
+	t.Helper()
+	w := newWorld(t, b)
+	require.NoError(t, w.handle(t.Context(), Payment{ID: "old"}))
+	poison := ids(0, 42)
+	var published []Raw
+	for _, id := range poison {
+		published = slices.Concat(published, payments(misuse, id), payments(none, "old"))
+	}
+	w.Publish(append(published, payments(none, ids(100, 120)...)...))
+	c := w.consume(w.handle)
+	w.drain()
+	require.ElementsMatch(t, poison, w.deadIDs())
+	w.requireEffects(append([]string{"old"}, ids(100, 120)...))
+	require.NoError(t, c.health.Err())
 }

@@ -81,6 +81,7 @@ func Run(t *testing.T, b Broker) {
 		"Poison/Error":             poisonRun(failing),
 		"Poison/Misuse":            poisonRun(misuse),
 		"Poison/MissingColumn":     poisonRun(missingColumn),
+		"Poison/Replay":            replay,
 		"Reasons":                  reasons,
 		"Payloads":                 payloads,
 		"RoundTrips":               roundTrips,
