@@ -93,7 +93,7 @@ func (g *Guard) endClaim(ctx context.Context, id string, end func(context.Contex
 	defer cancel()
 	err := end(bounded)
 	if err != nil && bounded.Err() != nil && ctx.Err() == nil {
-		return g.stalled(id, "no answer to the end of its claim: the table is locked, or the server is away")
+		return g.stalled(id, "no answer to the end of its claim: the table is locked, or the server is unavailable")
 	}
 	return err
 }

@@ -188,7 +188,7 @@ func (g *Guard) glance(ctx context.Context, m *message, s session) (record, erro
 		found, err = g.lookOutside(bounded, m, s)
 	}
 	if err != nil && bounded.Err() != nil && ctx.Err() == nil {
-		err = g.stalled(m.id, "no answer to the look at its record: the table is locked, or the server is away")
+		err = g.stalled(m.id, "no answer to the look at its record: the table is locked, or the server is unavailable")
 	}
 	return found, err
 }

@@ -138,7 +138,7 @@ func (e *ConfigError) Error() string { return "txidem: Config: " + e.Field + " "
 func (g *Guard) claimError(ctx context.Context, expired bool, id string, err error) error {
 	if expired && ctx.Err() == nil {
 		return g.stalled(id, "no answer to the claim: copies took over from each other, the table is locked, "+
-			"or the server is away")
+			"or the server is unavailable")
 	}
 	if waitedInVain(err) && ctx.Err() == nil {
 		return g.lockedOut(id, err)

@@ -12,13 +12,13 @@ import (
 type Action int
 
 const (
-	// Ack means that the message is done with.
+	// Ack means that the message is finished.
 	Ack Action = iota + 1
 
 	// Redeliver means that the message is to be delivered again, after [Settlement.After].
 	Redeliver
 
-	// Park means that no redelivery helps: put the message where somebody looks at it, a dead letter queue, and ack it.
+	// Park means that the error is permanent: store the message in a dead-letter queue, and then ack it.
 	Park
 )
 
@@ -43,8 +43,8 @@ type Settlement struct {
 	// After is when to deliver the message again; 0 unless Action is Redeliver.
 	After time.Duration
 
-	// InFlight says that the error is ErrInFlight: a copy of the message is at work, as far as was seen, and this is no
-	// failure: where the broker counts deliveries and drops a message after so many, it should not count.
+	// InFlight is set for [ErrInFlight]: another delivery of the message is in progress. That is not a failure, and should
+	// not count towards a delivery limit.
 	InFlight bool
 
 	// System is set when the failure is probably not the message's fault: the database is unavailable or read-only; a table,

@@ -32,7 +32,7 @@ func (c *Consumer) AdmitPartition(ctx context.Context) bool {
 // MayPass reports whether a partition that holds this many messages may try another.
 func (c *Consumer) MayPass(held int) bool {
 	b := c.breaker
-	may, _ := b.poll(func() bool { return b.admits() || b.available() && held < MaxSuspects && b.suspects() < MaxKept })
+	may, _ := b.poll(func() bool { return b.searches(held) })
 	return may
 }
 
@@ -42,9 +42,11 @@ func (b *breaker) available() bool {
 	return !probing && b.kept < MaxKept && b.committed < MaxSuspects
 }
 
-// admits needs no timer: the retries of the held messages wake its waiters.
-func (b *breaker) admits() bool {
-	n := b.suspects() - MaxSuspects + 1
+func (b *breaker) admits() bool { return b.searches(b.suspects()) }
+
+// searches reports whether a message may be tried behind this many held ones. It needs no timer: their retries wake its waiters.
+func (b *breaker) searches(held int) bool {
+	n := held - MaxSuspects + 1
 	due := n <= 0 || b.suspects() < MaxKept && time.Since(b.slowedAt) >= time.Duration(n*n)*searchPace
 	return b.available() && due
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/txidem/txidem-go/internal/fault"
 	"github.com/txidem/txidem-go/internal/pgerr"
 	"github.com/txidem/txidem-go/internal/progress"
+	"github.com/txidem/txidem-go/txidem"
 )
 
 // The rules for whether a failure counts against its message.
@@ -22,6 +23,7 @@ type history struct {
 	suspected tick        // a success that starts after this shows that the system works
 	outrun    bool        // there was such a success before the latest attempt started
 	committed bool        // see Verdict.Committed
+	unlimited bool        // a redelivery that no number of failures would dead-letter
 	surplus   bool        // MaxSuspects others were held before it
 }
 
@@ -50,13 +52,14 @@ func (b *breaker) excuse(h *history, class fault.Class, v Verdict, retried bool)
 		if b.endsOutage(h, class) {
 			b.outage, b.recovered = nil, b.now
 		}
-		if h.held == fault.Message {
-			h.surplus = b.suspects() >= MaxSuspects
+		if h.held == fault.Program && v.Err == nil {
+			clear(b.firstSeen) // the schema was repaired
 		}
-		if b.suspects() < MaxSuspects {
-			b.slowedAt = time.Now()
-		}
+		b.rank(h)
 		b.unhold(h)
+		if h.surplus && h.unlimited && class != fault.Outage && txidem.Retryable(v.Err) {
+			return // it is safe at the broker, and holding it would slow the search
+		}
 		switch class {
 		case fault.Message:
 		case fault.Program:
@@ -76,30 +79,15 @@ func (b *breaker) excuse(h *history, class fault.Class, v Verdict, retried bool)
 	return excused
 }
 
-// endsOutage reports whether the attempt was a probe that got through.
-func (b *breaker) endsOutage(h *history, class fault.Class) bool {
-	probe := h.held == fault.Outage || b.held[fault.Outage] == 0
-	return b.outage != nil && probe && class < fault.System && h.started > b.recovered
-}
-
-// release forgets a message that leaves the process.
-func (b *breaker) release(h *history) {
-	b.update(func() {
-		failed := b.failed
-		b.unhold(h)
-		if b.outage != nil && b.held[fault.Outage] == 0 {
-			time.AfterFunc(linger, func() { b.expire(failed) })
-		}
-	})
-}
-
-// expire ends an outage unless it has caused another failure.
-func (b *breaker) expire(failed tick) {
-	b.update(func() {
-		if b.failed == failed {
-			b.outage = nil
-		}
-	})
+// rank notes how far the search has come before h's result is recorded.
+func (b *breaker) rank(h *history) {
+	full := b.suspects() >= MaxSuspects
+	if h.held == fault.Message {
+		h.surplus = full
+	}
+	if !full {
+		b.slowedAt = time.Now()
+	}
 }
 
 // excuseProgram blames the first few failures of a run, so that a lone poison message is dead-lettered on an idle queue.
@@ -117,11 +105,15 @@ func (b *breaker) excuseProgram(h *history, err error, retried bool) bool {
 	return b.run > tolerated
 }
 
+// errorMemory is how long schema errors are remembered after the last one. A later occurrence is a new incident.
+const errorMemory = 10 * time.Minute
+
 // firstOccurrence returns the start of the first attempt that failed with the same error from the server.
 func (b *breaker) firstOccurrence(err error, started tick) tick {
-	if len(b.firstSeen) >= MaxKept {
+	if len(b.firstSeen) >= MaxKept || time.Since(b.lastSeen) > errorMemory {
 		clear(b.firstSeen)
 	}
+	b.lastSeen = time.Now()
 	text := pgerr.ServerText(err)
 	b.firstSeen[text] = cmp.Or(b.firstSeen[text], started)
 	return b.firstSeen[text]

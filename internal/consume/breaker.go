@@ -49,6 +49,7 @@ type breaker struct {
 	committed int             // held messages whose handler committed by itself
 	slowedAt  time.Time       // when the suspects reached MaxSuspects
 	firstSeen map[string]tick // when each schema error first occurred
+	lastSeen  time.Time       // of any of them
 
 	outage, suspect, broker error
 

@@ -44,6 +44,7 @@ func (c *Consumer) Process(ctx context.Context, r Receipt, m Message) (kept bool
 	ctx, cancel := context.WithCancelCause(ctx)
 	j := &job{Delivery: c.Receive(r), message: m, cancel: cancel}
 	j.verdict.Counted = j.attempt - 1
+	j.history.unlimited = c.GiveUpAfter == Never && r.Attempt > 1
 	j.scheduleExtend()
 	if j.step(ctx, c.acquireFirst) {
 		j.close()

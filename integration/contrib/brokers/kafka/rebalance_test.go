@@ -55,7 +55,7 @@ func TestRevoked(t *testing.T) {
 		q.publish(0, "a")
 		q.publish(1, "b")
 		q.consume(c.handle, kafkatx.Config{Concurrency: 2})
-		await.Until(t, "both at work", func() bool { return c.atWork.Load() == 2 })
+		await.Until(t, "both running", func() bool { return c.atWork.Load() == 2 })
 		var second atomic.Int32
 		var beats heartbeats
 		q.consume(func(context.Context, *kgo.Record) error {
@@ -91,7 +91,7 @@ func TestRevokedForTooLong(t *testing.T) {
 		q.publish(0, "a")
 		q.publish(1, "b")
 		q.consume(c.handle, kafkatx.Config{Concurrency: 2}, kgo.RebalanceTimeout(2*time.Second))
-		await.Until(t, "both at work", func() bool { return c.atWork.Load() == 2 })
+		await.Until(t, "both running", func() bool { return c.atWork.Load() == 2 })
 		var inFlight, done atomic.Int32
 		q.consume(func(ctx context.Context, r *kgo.Record) error {
 			err := c.handle(ctx, r)
@@ -133,7 +133,7 @@ func TestLost(t *testing.T) {
 			happens(t, again)
 			return nil
 		}, kafkatx.Config{Concurrency: 2}, kgo.InstanceID("evicted"))
-		await.Until(t, "the first record at work", func() bool { return first.Load() == 1 })
+		await.Until(t, "the first record running", func() bool { return first.Load() == 1 })
 		evicted, err := q.admin.LeaveGroup(t.Context(), kadm.LeaveGroup(q.name).InstanceIDs("evicted"))
 		require.NoError(t, err)
 		require.NoError(t, evicted.Error())
@@ -157,7 +157,7 @@ func TestLateHandler(t *testing.T) {
 			happens(t, finish)
 			return nil
 		}, kafkatx.Config{Concurrency: 2}, kgo.RebalanceTimeout(2*time.Second))
-		await.Until(t, "both at work", func() bool { return atWork.Load() == 2 })
+		await.Until(t, "both running", func() bool { return atWork.Load() == 2 })
 		q.consume(func(context.Context, *kgo.Record) error { return nil }, kafkatx.Config{}, kgo.RebalanceTimeout(2*time.Second))
 		await.Until(t, "a partition to go on", func() bool { return q.committed(0)+q.committed(1) == 5 })
 		close(finish)
@@ -193,7 +193,7 @@ func TestDrain(t *testing.T) {
 		ended := make(chan error)
 		opts := q.options(kgo.AutoCommitInterval(time.Hour))
 		go func() { ended <- kafkatx.Consume(ctx, opts, c.handle, &kafkatx.Config{DeadLetter: q.dead}) }()
-		await.Until(t, "one at work", func() bool { return c.atWork.Load() == 1 })
+		await.Until(t, "one running", func() bool { return c.atWork.Load() == 1 })
 		end()
 		close(c.finish)
 		require.NoError(t, <-ended)

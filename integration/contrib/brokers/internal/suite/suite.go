@@ -67,7 +67,7 @@ type Broker struct {
 	Ordered bool
 }
 
-// Run runs every scenario as a parallel subtest.
+// Run runs every scenario as a subtest.
 func Run(t *testing.T, b Broker) {
 	t.Helper()
 	t.Run("Backlog", func(t *testing.T) { backlog(t, b) }) // measures the heap, so it runs alone
