@@ -18,21 +18,23 @@ const (
 
 // Admit waits until the adapter may fetch. It returns false when ctx has ended.
 func (c *Consumer) Admit(ctx context.Context) bool {
-	return c.breaker.await(ctx, nil, c.breaker.admits)
+	return c.breaker.await(ctx, &c.breaker.changed, nil, c.breaker.admits)
 }
 
 // Admitting is Admit without waiting. The channel is closed when the result may have changed.
-func (c *Consumer) Admitting() (bool, <-chan struct{}) { return c.breaker.poll(c.breaker.admits) }
+func (c *Consumer) Admitting() (bool, <-chan struct{}) {
+	return c.breaker.poll(&c.breaker.changed, c.breaker.admits)
+}
 
 // AdmitPartition is Admit for a partition that holds no message. Those held by other partitions do not delay it.
 func (c *Consumer) AdmitPartition(ctx context.Context) bool {
-	return c.breaker.await(ctx, nil, c.breaker.available)
+	return c.breaker.await(ctx, &c.breaker.changed, nil, c.breaker.available)
 }
 
 // MayPass reports whether a partition that holds this many messages may try another.
 func (c *Consumer) MayPass(held int) bool {
 	b := c.breaker
-	may, _ := b.poll(func() bool { return b.searches(held) })
+	may, _ := b.poll(&b.changed, func() bool { return b.searches(held) })
 	return may
 }
 

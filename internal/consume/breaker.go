@@ -27,12 +27,23 @@ var errBacklog = fmt.Errorf("%d messages are waiting for a retry or for their de
 // tick orders the events of one consumer. Zero means never.
 type tick uint64
 
+// signal wakes all of its waiters. It is nil while there are none.
+type signal chan struct{}
+
+func (s *signal) fire() {
+	if *s != nil {
+		close(*s)
+		*s = nil
+	}
+}
+
 // breaker pauses and resumes a consumer; blame.go has the rules that drive it. Its mutex also guards every history.
 type breaker struct {
 	announce func(txidem.Cause, error)
 
 	mu        sync.Mutex
-	changed   chan struct{} // closed at the next change; nil if nobody waits
+	changed   signal // at every update
+	advanced  signal // when proven or recovered changes, which is all that held messages wait for
 	announced txidem.Cause
 	stopping  <-chan struct{}
 
@@ -86,10 +97,11 @@ func (b *breaker) update(change func()) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.now++
+	proven, recovered := b.proven, b.recovered
 	change()
-	if b.changed != nil {
-		close(b.changed)
-		b.changed = nil
+	b.changed.fire()
+	if b.proven != proven || b.recovered != recovered {
+		b.advanced.fire()
 	}
 	select {
 	case <-b.stopping: // giving messages back is not a recovery
@@ -107,20 +119,20 @@ func (b *breaker) setBroker(err error) { b.update(func() { b.broker = err }) }
 
 func (b *breaker) addKept(n int) { b.update(func() { b.kept += n }) }
 
-// poll evaluates a condition under the mutex. The channel is closed at the next change.
-func (b *breaker) poll(condition func() bool) (bool, <-chan struct{}) {
+// poll evaluates a condition under the mutex. The channel is closed when s next fires.
+func (b *breaker) poll(s *signal, condition func() bool) (bool, <-chan struct{}) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.changed == nil {
-		b.changed = make(chan struct{})
+	if *s == nil {
+		*s = make(signal)
 	}
-	return condition(), b.changed
+	return condition(), *s
 }
 
 // await waits for the condition or the timeout. It returns false when ctx has ended.
-func (b *breaker) await(ctx context.Context, timeout <-chan time.Time, condition func() bool) bool {
+func (b *breaker) await(ctx context.Context, s *signal, timeout <-chan time.Time, condition func() bool) bool {
 	for ctx.Err() == nil {
-		reached, changed := b.poll(condition)
+		reached, changed := b.poll(s, condition)
 		if reached {
 			return true
 		}

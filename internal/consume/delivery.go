@@ -92,7 +92,7 @@ func (d *Delivery) Sleep(ctx context.Context, v Verdict) bool {
 		return Sleep(ctx, v.After)
 	}
 	b := d.c.breaker
-	return b.await(ctx, time.After(v.After), func() bool { return b.cleared(&d.history) })
+	return b.await(ctx, &b.advanced, time.After(v.After), func() bool { return b.cleared(&d.history) })
 }
 
 // Judge decides what follows an attempt. Call it at most once for each result of TryBatch; a result that is not judged does
