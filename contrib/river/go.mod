@@ -7,7 +7,7 @@ require (
 	github.com/riverqueue/river v0.44.1
 	github.com/riverqueue/river/riverdriver/riverpgxv5 v0.44.1
 	github.com/riverqueue/river/rivertype v0.44.1
-	github.com/txidem/txidem-go v0.0.0-20261225103352-c78a308f7acb
+	github.com/txidem/txidem-go v0.0.0-20261225110626-27a61052775d
 )
 
 require (
