@@ -28,9 +28,10 @@ func Handler(handle func(context.Context, *message.Message) error) message.NoPub
 // JSON is [Handler] for a message type of yours, decoded from a JSON payload. An undecodable payload is a permanent error.
 // A [txidem.HeaderReader] receives the metadata. JSON panics when handle is nil.
 func JSON[M any](handle func(context.Context, M) error) message.NoPublishHandlerFunc {
-	return Handler(consume.JSON("watermilltx", func(msg *message.Message) ([]byte, txidem.Headers, error) {
-		return msg.Payload, headersOf(msg), nil
-	}, handle))
+	decode := consume.JSON("watermilltx", func(msg *message.Message) ([]byte, txidem.Headers, error) {
+		return bytes.Clone(msg.Payload), headersOf(msg), nil
+	}, handle)
+	return func(msg *message.Message) error { return decode(msg.Context(), msg) }
 }
 
 func headersOf(msg *message.Message) txidem.Headers {
