@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/txidem/txidem-go/internal/handlertx"
+	"github.com/txidem/txidem-go/internal/layout"
 	"github.com/txidem/txidem-go/internal/sqlgen"
 )
 
@@ -75,7 +76,7 @@ func (g *Guard) extended(what string) error {
 func (c Config) table() sqlgen.Table {
 	return sqlgen.Table{
 		Schema: c.Schema, Name: c.Table, Former: c.Former, Retention: c.Retention, Recent: c.recent(),
-		Partitioned: c.Layout == LayoutPartitioned, BabelQueue: c.Layout == LayoutBabelQueue, Distributed: c.Layout == LayoutDistributed,
+		Layout: layout.Of(c.Layout),
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
 
+	"github.com/txidem/txidem-go/internal/layout"
 	"github.com/txidem/txidem-go/internal/sqlgen"
 	"github.com/txidem/txidem-go/migrations"
 )
@@ -34,7 +35,7 @@ type claimTable struct {
 
 func newClaimTable(ids idKind, records int) *claimTable {
 	name := fmt.Sprintf("bench_%s_%d", map[idKind]string{random: "v4", ordered: "v7"}[ids], records)
-	return &claimTable{name: name, ids: ids, records: records, claim: sqlgen.New(sqlgen.Table{Schema: sqlgen.DefaultSchema, Name: name}).Claim.One}
+	return &claimTable{name: name, ids: ids, records: records, claim: sqlgen.New(sqlgen.Table{Layout: layout.Plain, Schema: sqlgen.DefaultSchema, Name: name}).Claim.One}
 }
 
 // fresh makes a new id.

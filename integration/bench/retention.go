@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/txidem/txidem-go/internal/layout"
 	"github.com/txidem/txidem-go/internal/sqlgen"
 	"github.com/txidem/txidem-go/migrations"
 	"github.com/txidem/txidem-go/txidem"
@@ -205,7 +206,7 @@ func (r *Retention) weigh(ctx context.Context, l *lab, table string) error {
 	if err != nil {
 		return err
 	}
-	sweep := sqlgen.NewSweep(sqlgen.Table{Schema: sqlgen.DefaultSchema, Name: table}, sqlgen.Expired).Delete
+	sweep := sqlgen.NewSweep(sqlgen.Table{Layout: layout.Plain, Schema: sqlgen.DefaultSchema, Name: table}, sqlgen.Expired).Delete
 	wal, err := explainedWAL(ctx, tx, sweep, "(0,0)", "(10,0)", consumer, int(retained.Seconds()))
 	r.SweepBytes = wal.Bytes / records
 	return err

@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/txidem/txidem-go/integration/harness/fixture"
+	"github.com/txidem/txidem-go/internal/layout"
 	"github.com/txidem/txidem-go/internal/sqlgen"
 	"github.com/txidem/txidem-go/migrations"
 	"github.com/txidem/txidem-go/txidem"
@@ -141,7 +142,7 @@ func TestRetentionCostsNothing(t *testing.T) {
 	})
 	w := fixture.New(t)
 	w.RequireOutcome(txidem.Processed, "m", w.OK)
-	expiring := sqlgen.New(sqlgen.Table{Schema: sqlgen.DefaultSchema, Name: sqlgen.DefaultTable, Retention: fixture.Retention})
+	expiring := sqlgen.New(sqlgen.Table{Layout: layout.Plain, Schema: sqlgen.DefaultSchema, Name: sqlgen.DefaultTable, Retention: fixture.Retention})
 	tx := w.Begin()
 	for range 2 { // the second time no hint is left to log
 		_, err := tx.Exec(t.Context(), expiring.LookTimed.One, "m", fixture.Consumer, time.Now())
@@ -193,16 +194,16 @@ func TestWALOfColumnsThatAreNotUsed(t *testing.T) {
 	}
 	tx := w.Begin()
 	defer tx.Rollback(t.Context()) //nolint:errcheck // nothing of it is wanted
-	before := leastWAL(t, tx, sqlgen.New(sqlgen.Table{Schema: sqlgen.DefaultSchema, Name: "before"}).Claim.One)
+	before := leastWAL(t, tx, sqlgen.New(sqlgen.Table{Layout: layout.Plain, Schema: sqlgen.DefaultSchema, Name: "before"}).Claim.One)
 	require.Equal(t, before, leastWAL(t, tx, recordSQL.Claim.One))
-	printed := sqlgen.New(sqlgen.Table{Schema: sqlgen.DefaultSchema, Name: sqlgen.DefaultTable, Fingerprints: true})
+	printed := sqlgen.New(sqlgen.Table{Layout: layout.Plain, Schema: sqlgen.DefaultSchema, Name: sqlgen.DefaultTable, Fingerprints: true})
 	sum := sha256.Sum256(nil)
 	with := leastWAL(t, tx, printed.Claim.One, sum[:])
 	t.Logf("a claim with a fingerprint: %d WAL bytes more", with-before)
 	require.LessOrEqual(t, with, before+45)
 }
 
-var recordSQL = sqlgen.New(sqlgen.Table{Schema: sqlgen.DefaultSchema, Name: sqlgen.DefaultTable})
+var recordSQL = sqlgen.New(sqlgen.Table{Layout: layout.Plain, Schema: sqlgen.DefaultSchema, Name: sqlgen.DefaultTable})
 
 // walBytes runs a claim under EXPLAIN and returns the WAL bytes that it wrote, full-page images included.
 func walBytes(t *testing.T, tx pgx.Tx, claim string, ids any, consumer string, own ...any) int {

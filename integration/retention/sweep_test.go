@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/txidem/txidem-go/integration/harness/fixture"
+	"github.com/txidem/txidem-go/internal/layout"
 	"github.com/txidem/txidem-go/internal/sqlgen"
 	"github.com/txidem/txidem-go/txidem"
 )
@@ -206,7 +207,7 @@ func TestSweepWAL(t *testing.T) {
 	w := fixture.New(t)
 	recorded(w, "old", 10_000, "2 hours")
 	tx := w.Begin()
-	statement := sqlgen.NewSweep(sqlgen.Table{Schema: sqlgen.DefaultSchema, Name: sqlgen.DefaultTable}, sqlgen.Expired).Delete
+	statement := sqlgen.NewSweep(sqlgen.Table{Layout: layout.Plain, Schema: sqlgen.DefaultSchema, Name: sqlgen.DefaultTable}, sqlgen.Expired).Delete
 	used := fixture.ExplainedWAL(t, tx, statement, "(0,0)", "(1000,0)", fixture.Consumer, 3600)
 	var left int
 	require.NoError(t, tx.QueryRow(t.Context(), `SELECT count(*) FROM txidem_messages`).Scan(&left))

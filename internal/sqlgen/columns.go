@@ -3,13 +3,15 @@ package sqlgen
 import (
 	"slices"
 	"strings"
+
+	"github.com/txidem/txidem-go/internal/layout"
 )
 
 // columns fills in what depends on the columns of the table that a text is about. The places of parameters stay, and so does
 // {table}. Each place is followed by its text, as strings.NewReplacer wants them.
 func (t Table) columns(text string) string {
 	places := ownTable
-	if t.BabelQueue {
+	if t.Layout.Expiry == layout.ByColumn {
 		places = babelQueueTable
 	}
 	if t.php {
@@ -57,9 +59,9 @@ func (t Table) processing() string {
 	switch {
 	case t.Held:
 		return "NULL::timestamptz"
-	case t.BabelQueue && t.Retention > 0:
+	case t.Layout.Expiry == layout.ByColumn && t.Retention > 0:
 		return "statement_timestamp(), statement_timestamp() + " + interval(t.Retention)
-	case t.BabelQueue:
+	case t.Layout.Expiry == layout.ByColumn:
 		return "statement_timestamp(), NULL::timestamptz"
 	default:
 		return "statement_timestamp()"
@@ -69,7 +71,7 @@ func (t Table) processing() string {
 // timeColumn is for the time of the message, in a table that has it in the key. Where several messages are looked for, = ANY
 // tells the planner which partitions they can be in: a join alone opens, and locks, all of them.
 func (t Table) timeColumn() []string {
-	if !t.Partitioned {
+	if !t.Layout.TimeInKey() {
 		return []string{
 			"{time}", "", "{its time}", "", "{each time}", "",
 			"{and time}", "", "{and each time}", "", "{and all times}", "", "{and inserted time}", "",
@@ -116,7 +118,7 @@ func (t Table) beforeIt() []string {
 
 // expired is the expression for the time of a record that has expired, or of a lease that has ended.
 func (t Table) expired() string {
-	if t.BabelQueue {
+	if t.Layout.Expiry == layout.ByColumn {
 		return "CASE WHEN expires_at <= statement_timestamp() THEN " + micros("created_at") + " END"
 	}
 	processed := ""

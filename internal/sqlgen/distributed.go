@@ -10,7 +10,7 @@ package sqlgen
 // onServers: functions that are not immutable are evaluated on the coordinator, and are refused where they would depend on a
 // row, or are volatile and not in a common table expression.
 func (t Table) onServers() []string {
-	if !t.Distributed {
+	if !t.Layout.Sharded {
 		return []string{
 			"{from bounded}", " FROM bounded", "{bounded and}", "bounded, ", "{returned}", "1",
 			"{lease until}", anyColumn, "{now}", "clock_timestamp()",
@@ -33,7 +33,7 @@ there AS MATERIALIZED (
 // claimOne is the claim of one message. What nothing refers to would not be evaluated. A join with it would do that too, and is
 // estimated at so many rows that the server compiles the statement, each time.
 func (t Table) claimOne(marks, final string) string {
-	if t.Distributed {
+	if t.Layout.Sharded {
 		return claim(marks, there, insertOne, final+"\nWHERE EXISTS (SELECT FROM there)")
 	}
 	return claim(marks, t.before(insertOne), insertOne, final)

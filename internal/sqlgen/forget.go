@@ -18,9 +18,9 @@ type Forget struct {
 func NewForget(t Table) Forget {
 	remove := t.orBefore(deleteProcessed, deletedIDsOfBoth)
 	switch {
-	case t.Partitioned:
+	case t.Layout.TimeInKey():
 		remove = strings.ReplaceAll(remove, "{among}", amongPartitions)
-	case !t.Distributed:
+	case !t.Layout.Sharded:
 		remove = strings.ReplaceAll(remove, "{among}", amongIDs)
 	}
 	return Forget{

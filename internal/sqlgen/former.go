@@ -9,7 +9,7 @@ import "strings"
 func (t Table) formerTable() Table {
 	return Table{
 		Schema: t.Schema, Name: t.Former, Retention: t.Retention,
-		BabelQueue: !t.Partitioned, php: t.FormerPHP, Fingerprints: t.Fingerprints && t.Partitioned,
+		Layout: t.Layout.Replaces, php: t.FormerPHP, Fingerprints: t.Fingerprints && t.Layout.TimeInKey(),
 	}
 }
 

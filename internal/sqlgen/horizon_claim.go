@@ -37,7 +37,7 @@ const (
 // eachHorizon renders a text for each table in a set. A distributed table has no horizon, because its claims run on workers.
 func (t Table) eachHorizon(set Horizons, text string) (all []string) {
 	with := func(h Horizons) string { return strings.ReplaceAll(text, "{bit}", fmt.Sprint(h)) }
-	if set&OwnHorizon != 0 && !t.Distributed {
+	if set&OwnHorizon != 0 && !t.Layout.Sharded {
 		all = append(all, t.columns(with(OwnHorizon)))
 	}
 	if set&FormerHorizon != 0 && t.Former != "" {

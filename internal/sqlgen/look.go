@@ -71,7 +71,7 @@ const (
 // and for the different clocks of a distributed engine.
 func (t Table) ownership() []string {
 	written := "{at} BETWEEN now() AND statement_timestamp()"
-	if t.Distributed {
+	if t.Layout.Sharded {
 		written = "true"
 	}
 	return []string{

@@ -51,7 +51,7 @@ func (t Table) moveSource() []string {
 	whose, live, held, processed := "{mover} IS NOT NULL", "expires_at IS NULL OR expires_at > statement_timestamp()", "false", "created_at"
 	var more []string
 	switch {
-	case t.Partitioned:
+	case t.Layout.TimeInKey():
 		if t.Retention > 0 {
 			t.Retention = max(t.Retention, t.Retention+FutureTolerance) // what a sweep leaves
 		}

@@ -3,6 +3,8 @@ package sqlgen
 import (
 	"fmt"
 	"strings"
+
+	"github.com/txidem/txidem-go/internal/layout"
 )
 
 // AnyServer is the server id that every server matches. A distributed table has no other, because its statements run on
@@ -21,7 +23,7 @@ const synchronous = `current_setting('synchronous_standby_names', true) <> ''
 const standbyRow = `generate_series(0, CASE WHEN current_setting('synchronous_standby_names', true) <> '' THEN 1 ELSE 0 END)`
 
 // AssertMarkOnServer is AssertMark with the server's id as a second column.
-var AssertMarkOnServer = AssertMark + Table{}.columns(", {server}")
+var AssertMarkOnServer = AssertMark + Table{Layout: layout.Plain}.columns(", {server}")
 
 // serverColumns fills in the last column of lookups and of some claims: the server's id under synchronous replication, otherwise 0.
 // A lookup can also run on a standby, which cannot wait for anything. Citus accepts only immutable functions
@@ -31,7 +33,7 @@ func (t Table) serverColumns() []string {
 		return "CASE WHEN " + condition + "\n    THEN " + id + " ELSE 0 END"
 	}
 	id, returned := serverStart, column(synchronous, serverStart)
-	if t.Distributed {
+	if t.Layout.Sharded {
 		id, returned = fmt.Sprint(AnyServer), "0"
 	}
 	return []string{
@@ -43,7 +45,7 @@ func (t Table) serverColumns() []string {
 
 // WithServer adds the server's id to the rows of a query.
 func WithServer(query string) string {
-	return Table{}.columns("SELECT found.*, {server read}") + " FROM (" + query + ") AS found"
+	return Table{Layout: layout.Plain}.columns("SELECT found.*, {server read}") + " FROM (" + query + ") AS found"
 }
 
 // ShowWarnings makes the server send the warning that is the only report of a cancelled wait for a standby.

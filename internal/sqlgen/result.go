@@ -12,7 +12,7 @@ type Results struct {
 // NewResults renders the statements for a table.
 func NewResults(t Table) Results {
 	store, load := storeResult, selectResult
-	if t.Partitioned { // a former table of BabelQueue has no results
+	if t.Layout.TimeInKey() { // a former table of BabelQueue has no results
 		store, load = t.orBefore(store, allOfBoth), t.orBefore(load, resultOfBoth)
 	}
 	return Results{Store: t.render(store, 3, false), Load: t.render(loadResult+"("+load+") AS stored", 3, false)}

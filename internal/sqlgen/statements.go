@@ -9,6 +9,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/txidem/txidem-go/internal/layout"
 )
 
 // Table is what statements are rendered for.
@@ -35,18 +37,12 @@ type Table struct {
 	// OnlyRecent makes the claim of a single message insert nothing unless it is younger than Recent, which is cheaper to test.
 	OnlyRecent bool
 
-	// BabelQueue says that it is the table of BabelQueue: message_id, created_at, expires_at.
-	BabelQueue bool
-
-	// Partitioned says that the time of the message is a column, message_time, and in the key. Each statement about records
-	// has then one more parameter behind those that it is documented with: the message's time, or an array of them.
-	Partitioned bool
+	// Layout is required. If the message's time is in the key, each statement about records has one more parameter after its
+	// documented ones: that time, or an array of times.
+	Layout *layout.Layout
 
 	// Fingerprints are compared: claims and looks have one more parameter, their last, the message's fingerprint or NULL.
 	Fingerprints bool
-
-	// Distributed says that Citus has the table in shards, on several servers, by message_id.
-	Distributed bool
 
 	// Held says that a claim holds its message instead of having processed it: processed_at is left NULL.
 	Held bool
@@ -168,7 +164,7 @@ func New(t Table) Statements {
 		Processed:  t.render(t.orBefore(processedAt, firstOfBoth), 3, false),
 		DeleteMany: t.render(t.orBefore(deleteMany, allOfBoth), 3, false),
 	}
-	if t.Partitioned {
+	if t.Layout.TimeInKey() {
 		s.Look = s.LookTimed // each record is found by its time
 	}
 	return s
@@ -205,7 +201,7 @@ func (t Table) claims(timed bool) Claims {
 func (t Table) render(text string, own int, timed bool) string {
 	text = t.columns(text)
 	made, lists, names := parameter(own), "$1::text[]", "id" // of unnest
-	if timed || t.Partitioned {
+	if timed || t.Layout.TimeInKey() {
 		lists, names = lists+", "+made+"::timestamptz[]", names+", made"
 		own++
 	}
@@ -238,7 +234,7 @@ func (t Table) low() string {
 
 // high is the time of the newest acceptable message. Where no record expires, a time in the future does no harm.
 func (t Table) high() string {
-	if t.Retention == 0 && !t.Partitioned {
+	if t.Retention == 0 && !t.Layout.TimeInKey() {
 		return "'infinity'"
 	}
 	return "statement_timestamp() + " + interval(FutureTolerance)

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/txidem/txidem-go/internal/layout"
 )
 
 var update = flag.Bool("update", false, "write the golden files anew")
@@ -18,27 +20,27 @@ var update = flag.Bool("update", false, "write the golden files anew")
 func TestStatementsAreGolden(t *testing.T) {
 	t.Parallel()
 	moving := Table{
-		Schema: DefaultSchema, Name: "txidem_partitions", Retention: time.Hour, Partitioned: true, Former: DefaultTable,
+		Schema: DefaultSchema, Name: "txidem_partitions", Retention: time.Hour, Layout: layout.Partitioned, Former: DefaultTable,
 		Horizons: OwnHorizon | FormerHorizon,
 	}
-	php := Table{Schema: DefaultSchema, Name: DefaultTable, Former: DefaultPHPTable, FormerPHP: true, FormerIDLimit: 255}
+	php := Table{Layout: layout.Plain, Schema: DefaultSchema, Name: DefaultTable, Former: DefaultPHPTable, FormerPHP: true, FormerIDLimit: 255}
 	for name, s := range map[string]any{
-		"default":  New(Table{Schema: DefaultSchema, Name: DefaultTable}),
-		"expiring": New(Table{Schema: DefaultSchema, Name: DefaultTable, Retention: 30 * 24 * time.Hour}),
+		"default":  New(Table{Layout: layout.Plain, Schema: DefaultSchema, Name: DefaultTable}),
+		"expiring": New(Table{Layout: layout.Plain, Schema: DefaultSchema, Name: DefaultTable, Retention: 30 * 24 * time.Hour}),
 		"partitioned": New(Table{
-			Schema: DefaultSchema, Name: DefaultTable, Retention: 30 * 24 * time.Hour, Partitioned: true,
+			Schema: DefaultSchema, Name: DefaultTable, Retention: 30 * 24 * time.Hour, Layout: layout.Partitioned,
 		}),
 		"former": New(Table{
-			Schema: DefaultSchema, Name: "txidem_partitions", Retention: 30 * 24 * time.Hour, Partitioned: true, Former: DefaultTable,
+			Schema: DefaultSchema, Name: "txidem_partitions", Retention: 30 * 24 * time.Hour, Layout: layout.Partitioned, Former: DefaultTable,
 		}),
-		"distributed":        New(Table{Schema: DefaultSchema, Name: DefaultTable, Retention: 30 * 24 * time.Hour, Distributed: true}),
-		"distributed.leases": NewLeases(Table{Schema: DefaultSchema, Name: DefaultTable, Distributed: true}),
-		"default.leases":     NewLeases(Table{Schema: DefaultSchema, Name: DefaultTable}),
+		"distributed":        New(Table{Schema: DefaultSchema, Name: DefaultTable, Retention: 30 * 24 * time.Hour, Layout: layout.Distributed}),
+		"distributed.leases": NewLeases(Table{Schema: DefaultSchema, Name: DefaultTable, Layout: layout.Distributed}),
+		"default.leases":     NewLeases(Table{Layout: layout.Plain, Schema: DefaultSchema, Name: DefaultTable}),
 		"babelqueue": New(Table{
-			Schema: DefaultSchema, Name: DefaultBabelQueueTable, Retention: 30 * 24 * time.Hour, BabelQueue: true,
+			Schema: DefaultSchema, Name: DefaultBabelQueueTable, Retention: 30 * 24 * time.Hour, Layout: layout.BabelQueue,
 		}),
-		"babelqueue.former": New(Table{Schema: DefaultSchema, Name: DefaultTable, Former: DefaultBabelQueueTable}),
-		"quoted":            New(Table{Schema: `Odd "Schema"`, Name: `select; drop table x --`}),
+		"babelqueue.former": New(Table{Layout: layout.Plain, Schema: DefaultSchema, Name: DefaultTable, Former: DefaultBabelQueueTable}),
+		"quoted":            New(Table{Layout: layout.Plain, Schema: `Odd "Schema"`, Name: `select; drop table x --`}),
 
 		"horizon":        NewHorizon(DefaultSchema, DefaultTable),
 		"horizon.claims": New(moving).ClaimTimed,
@@ -46,13 +48,13 @@ func TestStatementsAreGolden(t *testing.T) {
 		"former.move":    NewMove(moving, MoveOptions{Extended: true, Update: true}),
 		"former.results": NewResults(moving),
 		"former.forget":  NewForget(moving),
-		"default.forget": NewForget(Table{Schema: DefaultSchema, Name: DefaultTable}),
+		"default.forget": NewForget(Table{Layout: layout.Plain, Schema: DefaultSchema, Name: DefaultTable}),
 		"php.former":     New(php),
 		"php.move":       NewMove(php, MoveOptions{Update: true}),
 
-		"babelqueue.sweep": NewSweep(Table{Schema: DefaultSchema, Name: DefaultBabelQueueTable, BabelQueue: true}, Expired),
-		"default.sweep":    NewSweep(Table{Schema: DefaultSchema, Name: DefaultTable}, Expired),
-		"quoted.sweep":     NewSweep(Table{Schema: `Odd "Schema"`, Name: `select; drop table x --`}, Between),
+		"babelqueue.sweep": NewSweep(Table{Schema: DefaultSchema, Name: DefaultBabelQueueTable, Layout: layout.BabelQueue}, Expired),
+		"default.sweep":    NewSweep(Table{Layout: layout.Plain, Schema: DefaultSchema, Name: DefaultTable}, Expired),
+		"quoted.sweep":     NewSweep(Table{Layout: layout.Plain, Schema: `Odd "Schema"`, Name: `select; drop table x --`}, Between),
 	} {
 		file := filepath.Join("testdata", name+".sql")
 		got := texts("", reflect.ValueOf(s))

@@ -1,6 +1,10 @@
 package sqlgen
 
-import "strings"
+import (
+	"strings"
+
+	"github.com/txidem/txidem-go/internal/layout"
+)
 
 // Sweep are the statements that remove records step by step, rendered for one table.
 type Sweep struct {
@@ -44,7 +48,7 @@ func (t Table) Expired(seconds string) string {
 // NewSweep renders the statements for a table, and records that meet a condition.
 func NewSweep(t Table, condition string) Sweep {
 	whose := " AND consumer = $3::text"
-	if t.BabelQueue {
+	if t.Layout.Expiry == layout.ByColumn {
 		whose = " AND $3::text IS NOT NULL"
 	}
 	r := strings.NewReplacer("{in range}", inRange, "{condition}", condition, "{whose}", whose, "{swept until}", horizonOf("removed"))

@@ -4,14 +4,16 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/txidem/txidem-go/internal/layout"
 )
 
 func TestWhatTheWireShows(t *testing.T) {
 	t.Parallel()
 	for _, table := range []Table{
-		{Schema: DefaultSchema, Name: "mine"},
-		{Schema: DefaultSchema, Name: "mine", Partitioned: true},
-		{Schema: DefaultSchema, Name: "mine", BabelQueue: true},
+		{Layout: layout.Plain, Schema: DefaultSchema, Name: "mine"},
+		{Schema: DefaultSchema, Name: "mine", Layout: layout.Partitioned},
+		{Schema: DefaultSchema, Name: "mine", Layout: layout.BabelQueue},
 	} {
 		s := New(table)
 		for _, text := range []string{s.Claim.One, s.Claim.Pipeline, s.Claim.Many, s.Claim.Joined} {

@@ -5,6 +5,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/txidem/txidem-go/internal/layout"
 	"github.com/txidem/txidem-go/internal/sqlgen"
 	"github.com/txidem/txidem-go/txidem"
 )
@@ -138,7 +139,7 @@ func render(query string, c *txidem.Config) string {
 			"{leased}", "false",
 		}
 	}
-	expired := sqlgen.Table{BabelQueue: c.Layout == txidem.LayoutBabelQueue}.Expired("given.seconds")
+	expired := sqlgen.Table{Layout: layout.Of(c.Layout)}.Expired("given.seconds")
 	return strings.NewReplacer(append(places, "{expired}", expired, "{table}", qualified(c))...).Replace(query)
 }
 

@@ -1,0 +1,96 @@
+// Package layout describes the kinds of record table. The library, the migrations and the CLI ask a Layout for its properties,
+// and do not test which one it is. To add a layout, add it here, name it with a txidem.Layout constant, and write its SQL.
+package layout
+
+import "slices"
+
+// Layout describes one kind of record table.
+type Layout struct {
+	Name         string // of its constant in package txidem
+	DefaultTable string
+
+	Key             []string // the columns of the unique index, in order
+	BinaryCollation bool     // the key's text columns use COLLATE "C"
+	Times           []string // the timestamp columns outside the key that a claim needs
+	Expiry          Expiry
+
+	Sharded  bool      // Citus distributes the table by message_id
+	Features []Feature // what the table supports besides claims
+	Replaces *Layout   // the layout of a Config.Former table; nil if there cannot be one
+}
+
+// Expiry says how the records of a layout expire.
+type Expiry int
+
+const (
+	// ByAge records expire one retention after their processed_at.
+	ByAge Expiry = iota
+
+	// ByPartition records also expire by age, and are removed by dropping the partition of their message_time.
+	ByPartition
+
+	// ByColumn records store their own expires_at, so they can expire without a configured retention.
+	ByColumn
+)
+
+// Feature is something that not every layout supports. Its value is its name in error messages.
+type Feature string
+
+// The optional features.
+const (
+	Leases       Feature = "leases"
+	Fingerprints Feature = "fingerprints"
+	Results      Feature = "stored results"
+	Horizon      Feature = "horizons"
+)
+
+// The layouts. See the txidem.Layout constants.
+var (
+	Plain = &Layout{
+		Name: "LayoutPlain", DefaultTable: "txidem_messages",
+		Key: []string{"message_id", "consumer"}, BinaryCollation: true,
+		Times: []string{"processed_at"}, Expiry: ByAge,
+		Features: []Feature{Leases, Fingerprints, Results, Horizon},
+		Replaces: BabelQueue,
+	}
+	Partitioned = &Layout{
+		Name: "LayoutPartitioned", DefaultTable: "txidem_messages",
+		Key: []string{"message_id", "consumer", "message_time"}, BinaryCollation: true,
+		Times: []string{"processed_at"}, Expiry: ByPartition,
+		Features: []Feature{Leases, Fingerprints, Results, Horizon},
+		Replaces: Plain,
+	}
+	BabelQueue = &Layout{
+		Name: "LayoutBabelQueue", DefaultTable: "babelqueue_idempotency",
+		Key:   []string{"message_id"},
+		Times: []string{"created_at", "expires_at"}, Expiry: ByColumn,
+		Features: []Feature{Horizon},
+	}
+	Distributed = &Layout{
+		Name: "LayoutDistributed", DefaultTable: "txidem_messages",
+		Key: []string{"message_id", "consumer"}, BinaryCollation: true,
+		Times: []string{"processed_at"}, Expiry: ByAge,
+		Sharded:  true,
+		Features: []Feature{Leases, Fingerprints, Results},
+	}
+)
+
+// All lists the layouts in the order of the txidem.Layout constants.
+var All = []*Layout{Plain, Partitioned, BabelQueue, Distributed}
+
+// Of returns the layout of a txidem.Layout constant, or nil for any other value.
+func Of[L ~int](constant L) *Layout {
+	if constant < 0 || int(constant) >= len(All) {
+		return nil
+	}
+	return All[constant]
+}
+
+// Supports reports whether the layout has a feature.
+func (l *Layout) Supports(f Feature) bool { return slices.Contains(l.Features, f) }
+
+// ConsumerInKey reports whether several consumers can share the table.
+func (l *Layout) ConsumerInKey() bool { return slices.Contains(l.Key, "consumer") }
+
+// TimeInKey reports whether a record can only be found or created with the time of its message.
+func (l *Layout) TimeInKey() bool { return slices.Contains(l.Key, "message_time") }
