@@ -4,6 +4,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/txidem/txidem-go/internal/layout"
 	"github.com/txidem/txidem-go/internal/sqlgen"
 )
 
@@ -45,17 +46,16 @@ func (c *Config) resolve() (Config, error) {
 	if r.Schema == "" {
 		r.Schema = sqlgen.DefaultSchema
 	}
-	if r.Table == "" && r.BabelQueue {
-		r.Table = sqlgen.DefaultBabelQueueTable
-	}
 	if r.Table == "" {
-		r.Table = sqlgen.DefaultTable
+		r.Table = r.layout().DefaultTable
 	}
 	if r.LockTimeout == 0 {
 		r.LockTimeout = DefaultLockTimeout
 	}
 	return r, r.validate()
 }
+
+func (c Config) layout() *layout.Layout { return layout.OfMigrations(c.BabelQueue, c.PartitionBy) }
 
 func (c Config) validate() error {
 	if c.BabelQueue && c.PartitionBy != 0 {

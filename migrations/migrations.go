@@ -100,17 +100,9 @@ func (c Config) step(upFile string) (Migration, error) {
 
 // file returns the path of the file of that name for the layout of the table.
 func (c Config) file(name string) string {
-	folder := ""
-	switch {
-	case c.BabelQueue:
-		folder = "babelqueue"
-	case c.PartitionBy != 0:
-		folder = "partitioned"
-	}
-	if other := path.Join(folder, name); folder != "" {
-		if _, err := fs.Stat(FS, other); err == nil {
-			return other
-		}
+	override := path.Join(c.layout().Migrations, name)
+	if _, err := fs.Stat(FS, override); err == nil {
+		return override
 	}
 	return name
 }

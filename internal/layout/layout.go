@@ -4,14 +4,24 @@ package layout
 
 import "slices"
 
+// The default table names.
+const (
+	DefaultTable           = "txidem_messages"
+	DefaultBabelQueueTable = "babelqueue_idempotency"
+	DefaultPHPTable        = "bq_idempotency" // of BabelQueue's PHP store, which can only be a Config.Former table
+)
+
 // Layout describes one kind of record table.
 type Layout struct {
 	Name         string // of its constant in package txidem
 	DefaultTable string
+	Migrations   string // the directory in migrations.FS whose files override the top-level ones, if any
 
 	Key             []string // the columns of the unique index, in order
 	BinaryCollation bool     // the key's text columns use COLLATE "C"
 	Times           []string // the timestamp columns outside the key that a claim needs
+	ProcessedColumn string   // when the message was processed
+	DeadlineColumn  string   // when the lease ends or, with ByColumn, when the record expires
 	Expiry          Expiry
 
 	Sharded  bool      // Citus distributes the table by message_id
@@ -47,29 +57,29 @@ const (
 // The layouts. See the txidem.Layout constants.
 var (
 	Plain = &Layout{
-		Name: "LayoutPlain", DefaultTable: "txidem_messages",
+		Name: "LayoutPlain", DefaultTable: DefaultTable,
 		Key: []string{"message_id", "consumer"}, BinaryCollation: true,
-		Times: []string{"processed_at"}, Expiry: ByAge,
+		Times: []string{"processed_at"}, ProcessedColumn: "processed_at", DeadlineColumn: "lease_until", Expiry: ByAge,
 		Features: []Feature{Leases, Fingerprints, Results, Horizon},
 		Replaces: BabelQueue,
 	}
 	Partitioned = &Layout{
-		Name: "LayoutPartitioned", DefaultTable: "txidem_messages",
+		Name: "LayoutPartitioned", DefaultTable: DefaultTable, Migrations: "partitioned",
 		Key: []string{"message_id", "consumer", "message_time"}, BinaryCollation: true,
-		Times: []string{"processed_at"}, Expiry: ByPartition,
+		Times: []string{"processed_at"}, ProcessedColumn: "processed_at", DeadlineColumn: "lease_until", Expiry: ByPartition,
 		Features: []Feature{Leases, Fingerprints, Results, Horizon},
 		Replaces: Plain,
 	}
 	BabelQueue = &Layout{
-		Name: "LayoutBabelQueue", DefaultTable: "babelqueue_idempotency",
+		Name: "LayoutBabelQueue", DefaultTable: DefaultBabelQueueTable, Migrations: "babelqueue",
 		Key:   []string{"message_id"},
-		Times: []string{"created_at", "expires_at"}, Expiry: ByColumn,
+		Times: []string{"created_at", "expires_at"}, ProcessedColumn: "created_at", DeadlineColumn: "expires_at", Expiry: ByColumn,
 		Features: []Feature{Horizon},
 	}
 	Distributed = &Layout{
-		Name: "LayoutDistributed", DefaultTable: "txidem_messages",
+		Name: "LayoutDistributed", DefaultTable: DefaultTable,
 		Key: []string{"message_id", "consumer"}, BinaryCollation: true,
-		Times: []string{"processed_at"}, Expiry: ByAge,
+		Times: []string{"processed_at"}, ProcessedColumn: "processed_at", DeadlineColumn: "lease_until", Expiry: ByAge,
 		Sharded:  true,
 		Features: []Feature{Leases, Fingerprints, Results},
 	}
@@ -84,6 +94,19 @@ func Of[L ~int](constant L) *Layout {
 		return nil
 	}
 	return All[constant]
+}
+
+// OfMigrations returns the layout that the BabelQueue and PartitionBy fields of a migrations.Config select. A Distributed table
+// is migrated as a Plain one.
+func OfMigrations[I ~int](babelQueue bool, partitionBy I) *Layout {
+	switch {
+	case babelQueue:
+		return BabelQueue
+	case partitionBy != 0:
+		return Partitioned
+	default:
+		return Plain
+	}
 }
 
 // Supports reports whether the layout has a feature.

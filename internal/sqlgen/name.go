@@ -8,13 +8,16 @@ import (
 	"unicode/utf8"
 
 	"github.com/jackc/pgx/v5"
+
+	"github.com/txidem/txidem-go/internal/layout"
 )
 
 // The names used when none are configured. The migration files are written with them.
 const (
 	DefaultSchema          = "public"
-	DefaultTable           = "txidem_messages"
-	DefaultBabelQueueTable = "babelqueue_idempotency"
+	DefaultTable           = layout.DefaultTable
+	DefaultBabelQueueTable = layout.DefaultBabelQueueTable
+	DefaultPHPTable        = layout.DefaultPHPTable
 )
 
 // versionSuffix makes the name of the table in which package migrations keeps the applied versions.

@@ -5,9 +5,6 @@ import (
 	"strings"
 )
 
-// DefaultPHPTable is the default name of the table of BabelQueue's PHP store.
-const DefaultPHPTable = "bq_idempotency"
-
 // forever is the processing time of an imported record that never expires. It is finite so that Replay finds the record.
 const forever = `timestamptz '9999-12-31 00:00+00'`
 

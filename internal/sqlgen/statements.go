@@ -46,6 +46,11 @@ type Table struct {
 
 	// Held says that a claim holds its message instead of having processed it: processed_at is left NULL.
 	Held bool
+
+	// BabelQueue selects the layout for Expired if Layout is nil.
+	//
+	// Deprecated: Set Layout. Earlier releases of the CLI set this field, and must work with this library.
+	BabelQueue bool
 }
 
 // Statements are the statements for one table. They are rendered once, when a Guard is made. The rows of lookups, Clear,

@@ -42,6 +42,9 @@ const (
 
 // Expired renders the condition of that name for the alias record, with an SQL expression for the number of seconds.
 func (t Table) Expired(seconds string) string {
+	if t.Layout == nil {
+		t.Layout = layout.OfMigrations(t.BabelQueue, 0)
+	}
 	return strings.ReplaceAll(t.columns(Expired), "$4", "("+seconds+")")
 }
 
