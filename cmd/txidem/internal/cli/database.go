@@ -3,7 +3,6 @@ package cli
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"os"
 	"time"
@@ -13,6 +12,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/txidem/txidem-go/cmd/txidem/internal/parse"
+	"github.com/txidem/txidem-go/internal/layout"
 	"github.com/txidem/txidem-go/txidem"
 )
 
@@ -31,7 +31,7 @@ func (d *database) addFlags(flags *pflag.FlagSet) {
 	flags.StringVar(&d.dsn, "dsn", "", "the database, as a URL or as key=value pairs (default TXIDEM_DSN, else DATABASE_URL, "+
 		"else PGHOST and the like)")
 	flags.StringVar(&d.schemaName, "schema", "public", "schema of the table")
-	flags.StringVar(&d.table, "table", "txidem_messages", "table of the records")
+	flags.StringVar(&d.table, "table", layout.DefaultTable, "table of the records")
 }
 
 // source returns the connection string and the name of what it is from. An empty one has pgx read PGHOST and the like.
@@ -91,40 +91,6 @@ func (d *database) connect(ctx context.Context, config *pgxpool.Config) (*pgxpoo
 	return pool, nil
 }
 
-var errPHPTable = errors.New("belongs to BabelQueue's PHP store, which txidem can only import: see txidem import --help")
-
-// config returns what a Guard on the table needs, but for the Consumer: its names and its layout, as the server says.
-func (d *database) config(ctx context.Context, pool *pgxpool.Pool) (*txidem.Config, error) {
-	c := &txidem.Config{Schema: d.schemaName, Table: d.table}
-	var partitioned, babelQueue, records, php, distributed bool
-	err := reading(ctx, pool, func(tx pgx.Tx) error {
-		err := tx.QueryRow(ctx, layoutQuery, d.schemaName, d.table).Scan(&partitioned, &babelQueue, &records, &php)
-		if err != nil {
-			return err
-		}
-		distributed, err = d.distributed(ctx, tx)
-		return err
-	})
-	switch {
-	case errors.Is(err, pgx.ErrNoRows):
-		return nil, d.noTable(pool)
-	case err != nil:
-		return nil, fmt.Errorf("looking for the table: %w", err)
-	case !records:
-		return nil, fail(Unknown, "table %q in schema %q is not one of txidem's records: correct --schema or --table",
-			d.table, d.schemaName)
-	case php:
-		return nil, fail(Unknown, "table %q in schema %q %w", d.table, d.schemaName, errPHPTable)
-	case partitioned:
-		c.Layout = txidem.LayoutPartitioned
-	case babelQueue:
-		c.Layout = txidem.LayoutBabelQueue
-	case distributed:
-		c.Layout = txidem.LayoutDistributed
-	}
-	return c, nil
-}
-
 func (d *database) noTable(pool *pgxpool.Pool) error {
 	to := pool.Config().ConnConfig
 	missing := fmt.Sprintf("there is no table %q in schema %q of database %q", d.table, d.schemaName, cmp.Or(to.Database, to.User))
@@ -133,15 +99,6 @@ func (d *database) noTable(pool *pgxpool.Pool) error {
 	}
 	return fail(Unknown, "%s: correct --schema, --table or the database, or create it%s: %s", missing, d.passwordNote(),
 		d.suggest(os.Getenv(variableFor("partition-by")), "migrate", "up"))
-}
-
-// distributed reports whether Citus has spread the table over its workers.
-func (d *database) distributed(ctx context.Context, tx pgx.Tx) (yes bool, err error) {
-	if err := tx.QueryRow(ctx, citusQuery).Scan(&yes); err != nil || !yes {
-		return false, err
-	}
-	err = tx.QueryRow(ctx, distributedQuery, d.schemaName, d.table).Scan(&yes)
-	return yes, err
 }
 
 // onTable calls fn with a pool, and with what a Guard on the table needs.

@@ -107,7 +107,8 @@ func (e *examination) commands() doctor.Commands {
 	maps.Copy(keepAll, e.retention)
 	keepAll["keep-all"] = period{text: "0"}
 	return doctor.Commands{
-		Line: e.suggest, Note: e.passwordNote(), PartitionBy: os.Getenv(variableFor("partition-by")), KeepAll: keepAll.String(),
+		Line: e.suggest, MigrateFlags: migrateFlags, Note: e.passwordNote(),
+		PartitionBy: os.Getenv(variableFor("partition-by")), KeepAll: keepAll.String(),
 	}
 }
 

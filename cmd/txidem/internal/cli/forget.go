@@ -12,6 +12,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/spf13/cobra"
 
+	"github.com/txidem/txidem-go/internal/layout"
 	"github.com/txidem/txidem-go/txidem"
 )
 
@@ -79,7 +80,7 @@ func (a *app) forget(c *cobra.Command, r *role, args []string, dryRun bool) erro
 		if err == nil && f.counts[noRecord] == len(ids) {
 			err = known(ctx, pool, config)
 		}
-		if err == nil && config.Layout == txidem.LayoutPartitioned {
+		if err == nil && layout.Of(config.Layout).TimeInKey() {
 			err = f.mistimed(ctx, pool, config)
 		}
 		if n := f.counts[skipped]; err == nil && n > 0 {

@@ -8,6 +8,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/spf13/cobra"
 
+	"github.com/txidem/txidem-go/internal/layout"
 	"github.com/txidem/txidem-go/txidem"
 )
 
@@ -71,7 +72,7 @@ func (a *app) importRecords(c *cobra.Command, r *role, dryRun bool) error {
 	}
 	ctx := c.Context()
 	return r.withGuard(c, a, nil, func(pool *pgxpool.Pool, into *txidem.Config, guard *txidem.Guard) error {
-		if into.Layout == txidem.LayoutPartitioned && r.idTime == "" {
+		if layout.Of(into.Layout).TimeInKey() && r.idTime == "" {
 			return usage("%s is in partitions by the time of the messages: --id-time has to say it", qualified(into))
 		}
 		countLive, err := a.checkFormer(c, pool, into, r)
@@ -92,19 +93,18 @@ func (a *app) importRecords(c *cobra.Command, r *role, dryRun bool) error {
 
 // checkFormer validates the import from the former table, and returns a function that counts its live records.
 func (a *app) checkFormer(c *cobra.Command, pool *pgxpool.Pool, into *txidem.Config, r *role) (countLive func() (int64, error), err error) {
-	ctx, former := c.Context(), a.database
-	former.table, former.isFormer = r.former, true
-	config, err := former.config(ctx, pool)
-	php := errors.Is(err, errPHPTable)
-	if err != nil && !php {
+	ctx := c.Context()
+	config, php, err := a.formerConfig(ctx, pool, r.former)
+	if err != nil {
 		return nil, err
 	}
-	switch fromBabelQueue := php || config.Layout == txidem.LayoutBabelQueue; {
-	case fromBabelQueue == (into.Layout == txidem.LayoutPartitioned):
+	expected := layout.Of(into.Layout).Replaces // not nil, because txidem.New has accepted Former
+	switch {
+	case layout.Of(config.Layout).ProcessedColumn != expected.ProcessedColumn:
 		return nil, fail(Failed, "cannot import %q into %s: a plain table imports from BabelQueue's, and a partitioned table from "+
 			"a plain one; correct --former or --table", r.former, qualified(into))
 	case php:
-		query := render(phpLiveQuery, &txidem.Config{Schema: a.schemaName, Table: r.former})
+		query := render(phpLiveQuery, config)
 		return func() (int64, error) { return readValue[int64](ctx, pool, query) }, nil
 	default:
 		return func() (int64, error) { return liveOf(ctx, pool, config, r) }, checkImport(c, pool, config, r)
@@ -113,8 +113,8 @@ func (a *app) checkFormer(c *cobra.Command, pool *pgxpool.Pool, into *txidem.Con
 
 // checkImport rejects a retention, and warns about a consumer, that may leave live records behind unnoticed.
 func checkImport(c *cobra.Command, pool *pgxpool.Pool, former *txidem.Config, r *role) error {
-	if former.Layout == txidem.LayoutBabelQueue {
-		return nil // neither selects its records
+	if !layout.Of(former.Layout).ConsumerInKey() {
+		return nil // every live record is copied
 	}
 	own := retentions{r.consumer: r.retention[r.consumer]}
 	absent, err := own.findAbsent(c.Context(), pool, former, own)
@@ -139,7 +139,7 @@ func move(ctx context.Context, guard *txidem.Guard, bar *progress) (*importAnswe
 func liveOf(ctx context.Context, pool *pgxpool.Pool, config *txidem.Config, r *role) (int64, error) {
 	all, err := consumersOf(ctx, pool, config, r.retention, 100)
 	for _, one := range all {
-		if config.Layout == txidem.LayoutBabelQueue || one.Consumer == r.consumer {
+		if !layout.Of(config.Layout).ConsumerInKey() || one.Consumer == r.consumer {
 			return one.Records - *one.Expired, err
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/spf13/cobra"
 
+	"github.com/txidem/txidem-go/internal/layout"
 	"github.com/txidem/txidem-go/txidem"
 )
 
@@ -106,7 +107,7 @@ func (r *role) checkIDs(c *cobra.Command, guard *txidem.Guard, config *txidem.Co
 
 // timed returns an error if the table is partitioned and the message's time, which is part of the key, is not known.
 func timed(c *txidem.Config, id string) error {
-	if c.Layout != txidem.LayoutPartitioned {
+	if !layout.Of(c.Layout).TimeInKey() {
 		return nil
 	}
 	if c.MessageTime == nil {
@@ -121,7 +122,7 @@ func timed(c *txidem.Config, id string) error {
 
 // known returns an error for a consumer without any record: it is misspelled most likely.
 func known(ctx context.Context, pool *pgxpool.Pool, c *txidem.Config) error {
-	if c.Layout == txidem.LayoutBabelQueue || c.Former != "" {
+	if !layout.Of(c.Layout).ConsumerInKey() || c.Former != "" {
 		return nil
 	}
 	there, err := readValue[bool](ctx, pool, render(consumerQuery, c), c.Consumer)

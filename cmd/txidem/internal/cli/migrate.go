@@ -2,7 +2,6 @@ package cli
 
 import (
 	"context"
-	"errors"
 	"fmt"
 
 	"github.com/jackc/pgx/v5/pgxpool"
@@ -24,9 +23,7 @@ func newMigrate(a *app) *cobra.Command {
 		Long:  aboutMigrate,
 	}
 	group(c)
-	a.addPartitionBy(c, c.PersistentFlags())
-	c.PersistentFlags().BoolVar(&a.babelQueue, "babelqueue", false, "the table is that of BabelQueue; name it by --table")
-	addDuration(c.PersistentFlags(), &a.lockTimeout, "lock-timeout", migrations.DefaultLockTimeout, "how long to wait for locks")
+	a.addMigrateFlags(c)
 	c.AddCommand(newMigrateUp(a), newMigrateDown(a), newMigrateStatus(a), newMigratePrint(a))
 	return c
 }
@@ -67,10 +64,8 @@ func (a *app) migrate(
 		return err
 	}
 	defer pool.Close()
-	if config.BabelQueue { // its first step adopts any existing table
-		if _, err := a.config(c.Context(), pool); errors.Is(err, errPHPTable) {
-			return err
-		}
+	if err := a.checkAdoption(c.Context(), pool); err != nil {
+		return err
 	}
 	steps, err := fn(c.Context(), pool, config)
 	if err != nil {

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/txidem/txidem-go/cmd/txidem/internal/parse"
+	"github.com/txidem/txidem-go/internal/layout"
 	"github.com/txidem/txidem-go/txidem"
 )
 
@@ -89,9 +90,9 @@ func (r *retentions) lengths() map[string]time.Duration {
 	return lengths
 }
 
-// expiring returns the consumers whose records expire. BabelQueue's table has no consumers, and an expiry in each record.
+// expiring returns the consumers whose records expire. Records that store their own expiry count as one unnamed consumer.
 func (r *retentions) expiring(table *txidem.Config) retentions {
-	if table.Layout == txidem.LayoutBabelQueue {
+	if layout.Of(table.Layout).Expiry == layout.ByColumn {
 		return retentions{"": {}}
 	}
 	expiring := maps.Clone(*r)

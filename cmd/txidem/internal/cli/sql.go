@@ -12,24 +12,6 @@ import (
 
 // The statements of the command line, for what the library does not say. All only read.
 
-// layoutQuery finds out which of the three kinds of table it is, whether it is one of records at all, and whether it is
-// that of BabelQueue's PHP store.
-const layoutQuery = `SELECT c.relkind = 'p', column_names @> '{expires_at}',
-  column_names @> '{message_id}' AND column_names && '{consumer,expires_at}',
-  column_names @> '{message_id,state,expires_at}' AND NOT column_names @> '{created_at}'
-FROM pg_catalog.pg_class AS c JOIN pg_catalog.pg_namespace AS n ON n.oid = c.relnamespace
-CROSS JOIN LATERAL (SELECT array_agg(a.attname::text) AS column_names FROM pg_catalog.pg_attribute AS a
-  WHERE a.attrelid = c.oid AND NOT a.attisdropped) AS a
-WHERE n.nspname = $1::text AND c.relname = $2::text AND c.relkind IN ('r', 'p')`
-
-// Citus has a catalogue of the tables that it distributes.
-const (
-	citusQuery       = `SELECT to_regclass('pg_catalog.pg_dist_partition') IS NOT NULL`
-	distributedQuery = `SELECT EXISTS (SELECT FROM pg_catalog.pg_dist_partition AS d JOIN pg_catalog.pg_class AS c
-  ON c.oid = d.logicalrelid JOIN pg_catalog.pg_namespace AS n ON n.oid = c.relnamespace
-WHERE n.nspname = $1::text AND c.relname = $2::text AND d.partkey IS NOT NULL)`
-)
-
 // consumersQuery reads the whole table, or a sample of it. Parameters: consumers, and their sweepAge. Expired is what a
 // sweep would remove. Imported records can be dated in the future, and do not count as recent.
 const consumersQuery = `SELECT {consumer} AS consumer, count(*) AS records,
@@ -125,22 +107,20 @@ const phpLiveQuery = `SELECT count(*) FROM {table} WHERE state = 'seen'`
 // nowQuery returns the server's time in Unix seconds, which do not depend on the session's DateStyle.
 const nowQuery = `SELECT floor(extract(epoch FROM now()))::int8`
 
-// render fills in what depends on the table.
+// render fills in the table's name, and the expressions that depend on its layout.
 func render(query string, c *txidem.Config) string {
-	places := []string{
-		"{consumer}", "record.consumer",
-		"{at}", "record.processed_at",
-		"{leased}", "record.processed_at IS NULL",
+	l := layout.Of(c.Layout)
+	consumer, processedAt, leased := "''::text", "record."+l.ProcessedColumn, "false"
+	if l.ConsumerInKey() {
+		consumer = "record.consumer"
 	}
-	if c.Layout == txidem.LayoutBabelQueue {
-		places = []string{
-			"{consumer}", "''::text",
-			"{at}", "record.created_at",
-			"{leased}", "false",
-		}
+	if l.Supports(layout.Leases) {
+		leased = processedAt + " IS NULL"
 	}
-	expired := sqlgen.Table{Layout: layout.Of(c.Layout)}.Expired("given.seconds")
-	return strings.NewReplacer(append(places, "{expired}", expired, "{table}", qualified(c))...).Replace(query)
+	return strings.NewReplacer(
+		"{table}", qualified(c), "{consumer}", consumer, "{at}", processedAt, "{leased}", leased,
+		"{expired}", sqlgen.Table{Layout: l}.Expired("given.seconds"),
+	).Replace(query)
 }
 
 // qualified returns the quoted name of the table with its schema.

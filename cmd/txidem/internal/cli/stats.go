@@ -14,6 +14,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/spf13/cobra"
 
+	"github.com/txidem/txidem-go/internal/layout"
 	"github.com/txidem/txidem-go/txidem"
 )
 
@@ -102,7 +103,7 @@ func (a *app) stats(c *cobra.Command, retention retentions, sample float64) erro
 			return err
 		}
 		for i := range s.Consumers {
-			if _, known := retention[s.Consumers[i].Consumer]; !known && config.Layout != txidem.LayoutBabelQueue {
+			if _, known := retention[s.Consumers[i].Consumer]; !known && layout.Of(config.Layout).Expiry != layout.ByColumn {
 				s.Consumers[i].Expired = nil
 			}
 		}

@@ -12,6 +12,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/spf13/cobra"
 
+	"github.com/txidem/txidem-go/internal/layout"
 	"github.com/txidem/txidem-go/internal/sqlgen"
 	"github.com/txidem/txidem-go/txidem"
 )
@@ -134,7 +135,7 @@ func planSweep(c *cobra.Command, pool *pgxpool.Pool, table *txidem.Config, given
 		one := swept{Consumer: consumer, Cutoff: &cutoff, NoRecords: slices.Contains(absent.consumers, consumer)}
 		plan = append(plan, plannedSweep{one, guard})
 	}
-	if len(absent.consumers) > 0 && table.Layout != txidem.LayoutBabelQueue {
+	if len(absent.consumers) > 0 && layout.Of(table.Layout).ConsumerInKey() {
 		notef(c, "warning: %s", absent)
 	}
 	return plan, warnHorizon(c, pool, table)
@@ -142,8 +143,8 @@ func planSweep(c *cobra.Command, pool *pgxpool.Pool, table *txidem.Config, given
 
 // warnHorizon warns if the horizon table exists but the sweep will not be recorded in it.
 func warnHorizon(c *cobra.Command, pool *pgxpool.Pool, table *txidem.Config) error {
-	if table.Layout == txidem.LayoutDistributed {
-		return nil // it has no horizon
+	if !layout.Of(table.Layout).Supports(layout.Horizon) {
+		return nil
 	}
 	horizon := sqlgen.Qualify(table.Schema, sqlgen.HorizonTable(table.Table))
 	closed, err := readValue[bool](c.Context(), pool, closedHorizonQuery, horizon)

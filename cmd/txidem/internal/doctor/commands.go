@@ -7,14 +7,17 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/txidem/txidem-go/internal/layout"
 	"github.com/txidem/txidem-go/internal/sqlgen"
-	"github.com/txidem/txidem-go/txidem"
 )
 
 // Commands builds the txidem command lines that findings suggest.
 type Commands struct {
 	// Line returns a quoted command line for the examined table. partitionBy is empty for a table without partitions.
 	Line func(partitionBy string, args ...string) string
+
+	// MigrateFlags returns the additional flags that txidem migrate needs for a layout.
+	MigrateFlags func(*layout.Layout) []string
 
 	// Note ends the sentence that introduces a command.
 	Note string
@@ -38,7 +41,7 @@ FROM (` + sqlgen.PartitionEdges + `
 
 // partitionBy returns the table's interval, and whether the table has no partitions to read it from.
 func (e *examination) partitionBy(ctx context.Context) (interval string, first bool, err error) {
-	if e.config.Layout != txidem.LayoutPartitioned {
+	if e.layout.Expiry != layout.ByPartition {
 		return "", false, nil
 	}
 	err = e.reading(ctx, func(tx pgx.Tx) error {

@@ -12,6 +12,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/txidem/txidem-go/cmd/txidem/internal/quote"
+	"github.com/txidem/txidem-go/internal/layout"
 	"github.com/txidem/txidem-go/txidem"
 )
 
@@ -76,6 +77,7 @@ type examination struct {
 	mode   pgx.QueryExecMode // of the services
 	pool   *pgxpool.Pool
 	config txidem.Config
+	layout *layout.Layout
 	found  []Finding
 }
 
@@ -129,7 +131,7 @@ func (e *examination) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	e.config = *config
+	e.config, e.layout = *config, layout.Of(config.Layout)
 	for _, check := range checks {
 		if err := check.run(e, ctx); err != nil {
 			return fmt.Errorf("%s: %w", check.doing, err)

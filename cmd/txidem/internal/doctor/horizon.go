@@ -9,8 +9,8 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/txidem/txidem-go/internal/layout"
 	"github.com/txidem/txidem-go/internal/sqlgen"
-	"github.com/txidem/txidem-go/txidem"
 )
 
 // withoutHorizon is the consequence of a horizon table that is missing or inaccessible.
@@ -21,9 +21,6 @@ func (e *examination) horizonTable() string {
 	return sqlgen.Qualify(e.config.Schema, sqlgen.HorizonTable(e.config.Table))
 }
 
-// usesHorizon reports whether the layout has any use for that table.
-func (e *examination) usesHorizon() bool { return e.config.Layout != txidem.LayoutDistributed }
-
 // horizonAccessQuery returns no row if table $1 does not exist.
 const horizonAccessQuery = `SELECT has_table_privilege(oid, 'SELECT') AND has_table_privilege(oid, 'INSERT')
   AND has_table_privilege(oid, 'UPDATE'), row_security_active(oid), quote_ident(current_user)
@@ -31,7 +28,7 @@ FROM pg_catalog.pg_class WHERE oid = to_regclass($1::text)`
 
 // horizon checks that the role can read and advance the horizon. A missing table is reported by steps.
 func (e *examination) horizon(ctx context.Context) error {
-	if !e.usesHorizon() {
+	if !e.layout.Supports(layout.Horizon) {
 		return nil
 	}
 	var granted, rowSecurity bool

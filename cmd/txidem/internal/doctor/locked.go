@@ -7,7 +7,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/txidem/txidem-go/txidem"
+	"github.com/txidem/txidem-go/internal/layout"
 )
 
 // whoQuery names the process of a row of pg_stat_activity, a, as far as this role may know it.
@@ -40,7 +40,7 @@ func (e *examination) locked(ctx context.Context) error {
 	}
 	e.broken("locked", "claims wait for a lock of the table, which is with "+who+": messages are in flight until that ends. If "+
 		"it is not to go on, end it", typing(fmt.Sprintf("SELECT pg_terminate_backend(%d);", process)))
-	if e.config.Layout == txidem.LayoutPartitioned {
+	if e.layout.Expiry == layout.ByPartition {
 		return errFinal // a look at the partitions would wait too
 	}
 	return nil

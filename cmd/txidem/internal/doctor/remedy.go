@@ -8,6 +8,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/txidem/txidem-go/internal/layout"
 	"github.com/txidem/txidem-go/txidem"
 )
 
@@ -60,7 +61,7 @@ func (e *examination) cure(ctx context.Context, name string) (cure, error) {
 	if err != nil {
 		return cure{}, err
 	}
-	if name == "unlogged" && e.config.Layout == txidem.LayoutPartitioned {
+	if name == "unlogged" && e.layout.Expiry == layout.ByPartition {
 		return e.logPartitions(ctx)
 	}
 	if repair, known := repairs[name]; known {
@@ -99,17 +100,13 @@ func (e *examination) logPartitions(ctx context.Context) (cure, error) {
 
 // repair returns the statements for the table and a role.
 func (e *examination) repair(statements []string, role string) cure {
-	key, rights := "message_id, consumer", "SELECT, INSERT"
-	if e.config.Layout == txidem.LayoutBabelQueue {
-		key = "message_id"
-	}
+	key, rights := strings.Join(e.layout.Key, ", "), "SELECT, INSERT"
 	if e.expires() {
 		rights += ", DELETE"
 	}
 	places := []string{"{table}", e.table(), "{schema}", pgx.Identifier{e.config.Schema}.Sanitize(), "{role}", role}
-	if e.config.Layout == txidem.LayoutPartitioned {
-		key = "message_id, consumer, message_time"
-		places = append(places, "INDEX CONCURRENTLY", "INDEX") // which is not for partitions
+	if e.layout.Expiry == layout.ByPartition {
+		places = append(places, "INDEX CONCURRENTLY", "INDEX") // partitioned tables do not support CONCURRENTLY
 	}
 	fill := strings.NewReplacer(append(places, "{key}", key, "{rights}", rights)...)
 	var c cure

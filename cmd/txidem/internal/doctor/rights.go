@@ -3,7 +3,7 @@ package doctor
 import (
 	"context"
 
-	"github.com/txidem/txidem-go/txidem"
+	"github.com/txidem/txidem-go/internal/layout"
 )
 
 // rightsQuery reports whether the role lacks UPDATE or DELETE on the table $2 of schema $1. It reads the catalogue only,
@@ -28,5 +28,5 @@ func (e *examination) rights(ctx context.Context) error {
 
 // expires reports whether records do, for which Process needs DELETE.
 func (e *examination) expires() bool {
-	return e.longestRetention() > 0 || e.config.Layout == txidem.LayoutBabelQueue
+	return e.longestRetention() > 0 || e.layout.Expiry == layout.ByColumn
 }

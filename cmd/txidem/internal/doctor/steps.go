@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"strconv"
 
+	"github.com/txidem/txidem-go/internal/layout"
 	"github.com/txidem/txidem-go/internal/sqlgen"
-	"github.com/txidem/txidem-go/txidem"
 )
 
 // missingQuery lists the columns that later migrations add to table $1 and that it lacks, and reports whether the tables $2
@@ -30,10 +30,10 @@ func (e *examination) steps(ctx context.Context) error {
 	switch {
 	case err != nil:
 		return err
-	case columns != "" && e.config.Layout != txidem.LayoutBabelQueue:
+	case columns != "" && e.layout.Supports(layout.Leases):
 		return e.addMigration(ctx, versioned, 1, fmt.Sprintf("table %s lacks the columns %s: messages are processed without, but "+
 			"leases, fingerprints and results fail", e.table(), columns))
-	case !horizon && e.usesHorizon():
+	case !horizon && e.layout.Supports(layout.Horizon):
 		return e.addMigration(ctx, versioned, 3, fmt.Sprintf("table %s does not exist: messages are processed, but %s",
 			e.horizonTable(), withoutHorizon))
 	default:
@@ -49,9 +49,7 @@ func (e *examination) addMigration(ctx context.Context, versioned bool, after in
 		text = ". Print the missing steps, and apply them with the tool that created the table; --first is the next free file number"
 		args = []string{"migrate", "print", "--after", strconv.Itoa(after), "--first", strconv.Itoa(after + 1)}
 	}
-	if e.config.Layout == txidem.LayoutBabelQueue {
-		args = append(args, "--babelqueue")
-	}
+	args = append(args, e.Commands.MigrateFlags(e.layout)...)
 	interval, _, err := e.partitionBy(ctx)
 	e.advise("migrations", problem, cure{text: text, commands: []string{e.Commands.Line(interval, args...)}})
 	return err
