@@ -1,5 +1,7 @@
-// Command txidem is for people who operate services that use txidem: it makes the table, looks after it, and says and changes
-// what is recorded about a message. txidem --help is its documentation.
+// Command txidem manages the PostgreSQL table in which the txidem library records processed messages. It applies migrations,
+// removes expired records, maintains partitions, inspects and forgets messages, and checks the server's configuration.
+//
+// Run txidem --help for the commands, environment variables and exit codes.
 package main
 
 import (

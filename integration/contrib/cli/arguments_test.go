@@ -122,7 +122,7 @@ func TestMisspeltConsumer(t *testing.T) {
 	l := newLedger(t)
 	alter(t, l.pool, `INSERT INTO txidem_messages VALUES ('id', 'ledger', now()), ('id', 'email', now())`)
 	cli := on(l.db)
-	cli.rejects(t, 0, "sweep --retention ledger=30d,emial=30d", "warning", "no record of emial", `"email"`)
+	cli.rejects(t, 0, "sweep --retention ledger=30d,emial=30d", "warning", "no records for emial", `"email"`)
 	cli.fails(t, 0, strings.Fields("seen --consumer email --retention emial=30d id"), "warning")
 	cli.ok(t, "migrate", "up", "--table", "parts", "--partition-by", "month")
 	cli.rejects(t, 0, "import --table parts --former txidem_messages --id-time ulid --consumer emial --retention emial=1d",

@@ -77,8 +77,8 @@ func TestSuggestedMaintenanceRuns(t *testing.T) {
 	retention := []string{"--retention", "\"it's,\x1b=40d\""}
 	weekly := call{env: append(on(db).env, "TXIDEM_PARTITION_BY=week")}
 	assert.Regexp(t, `ASSUMED: --partition-by week.*\n +txidem maintain`, cli.run(t, "doctor").out)
-	assert.Contains(t, cli.paste(t, retention...), "would be made", "the interval is unknown")
-	assert.Contains(t, weekly.paste(t), "would be made", "the retention is unknown")
+	assert.Contains(t, cli.paste(t, retention...), "would be created", "the interval is unknown")
+	assert.Contains(t, weekly.paste(t), "would be created", "the retention is unknown")
 	weekly.paste(t, retention...)
 	cli.requireSilence(t, retention...)
 

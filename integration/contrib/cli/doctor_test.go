@@ -184,7 +184,7 @@ func TestDoctorWithoutAServer(t *testing.T) {
 	}{
 		{dsn("127.0.0.1:1", "shop"), 4, "connection refused"},
 		{dsn(here, "no_such_database"), 4, `database "no_such_database" does not exist`},
-		{dsn(here, db.Name()), 5, `there is no table "txidem_messages" in schema "public" of database "` + db.Name() + `"`},
+		{dsn(here, db.Name()), 5, `table "txidem_messages" does not exist in schema "public" of database "` + db.Name() + `"`},
 	} {
 		r := c.run(t, "doctor")
 		require.Equal(t, c.code, r.code, r.errOut)

@@ -37,7 +37,7 @@ func TestDoctorWatches(t *testing.T) {
 	require.Regexp(t, `came: broken index: table .*"other"`, next())
 	require.Equal(t, "    DROP INDEX public.other;", next())
 	alter(t, pool, `ALTER TABLE txidem_messages RENAME TO elsewhere`)
-	require.Regexp(t, `came: broken look: there is no table`, next()) // and the index did not go: nobody could look
+	require.Regexp(t, `came: broken look: table "txidem_messages" does not exist`, next()) // and the index did not go: nobody could look
 	alter(t, pool, `DROP INDEX other`, `ALTER TABLE elsewhere RENAME TO txidem_messages`)
 	require.Regexp(t, `went: index$`, next())
 	require.Regexp(t, `went: look$`, next())

@@ -128,7 +128,7 @@ func TestOtherTable(t *testing.T) {
 		r := on(db).run(t, command, "--table", "charges")
 		assert.Equal(t, 5, r.code, r.errOut)
 		assert.Empty(t, r.out)
-		assert.Contains(t, r.errOut, `table "charges" in schema "public" is not one of txidem's records`)
+		assert.Contains(t, r.errOut, `table "charges" in schema "public" is not a txidem record table`)
 	}
 }
 
@@ -154,7 +154,7 @@ func TestUnknownConsumer(t *testing.T) {
 		assert.Contains(t, r.errOut, `consumer "leger" has no record`)
 		r = on(l.db).run(t, append([]string{"sweep", "--retention", "leger=30d"}, more...)...)
 		assert.Equal(t, 5, r.code, r.errOut)
-		assert.Contains(t, r.errOut, `has no record of leger: `)
+		assert.Contains(t, r.errOut, `has no records for leger: `)
 	}
 	assert.Equal(t, []string{"id"}, l.records(t))
 }
@@ -188,8 +188,8 @@ func TestOtherLayout(t *testing.T) {
 	on(db).ok(t, "migrate", "up")
 	on(db).ok(t, "migrate", "up", "--table", "parts", "--partition-by", "week")
 	for line, says := range map[string]string{
-		"maintain --partition-by day --retention ledger=1d": "has no partitions: --partition-by has to agree",
-		"migrate up --table parts":                          "has partitions: --partition-by has to agree",
+		"maintain --partition-by day --retention ledger=1d": "has no partitions: check --partition-by",
+		"migrate up --table parts":                          "has partitions: check --partition-by",
 	} {
 		r := on(db).run(t, strings.Fields(line)...)
 		assert.Equal(t, 5, r.code, "%s: %s", line, r.errOut)

@@ -39,7 +39,7 @@ func TestPlainYear(t *testing.T) {
 	assert.Zero(t, r.code)
 	assert.Equal(t, "email: 0 records removed\n  cutoff: TIME\nledger: 2 records removed\n  cutoff: TIME\n",
 		times.ReplaceAllString(r.out, "TIME"))
-	assert.Contains(t, r.errOut, "no record of email: is the name right?")
+	assert.Contains(t, r.errOut, "no records for email: check the spelling")
 	assert.Equal(t, []string{"c"}, l.records(t))
 }
 

@@ -71,8 +71,8 @@ func TestInvalidIDLists(t *testing.T) {
 	l := newLedger(t)
 	l.process(t, "a")
 	for list, says := range map[string]string{
-		"a\r\n" + strings.Repeat("x", 1025): "line 2 is longer than the 1024 bytes",
-		"a\n" + strings.Repeat("x,", 1<<20): "line 2 is longer than the 1024 bytes",
+		"a\r\n" + strings.Repeat("x", 1025): "line 2 exceeds the id limit of 1024 bytes",
+		"a\n" + strings.Repeat("x,", 1<<20): "line 2 exceeds the id limit of 1024 bytes",
 		"a\n\ncaf\xe9":                      "line 3 is not valid text",
 		"\xff\xfea\x00\n\x00b":              "line 2 is not valid UTF-16",
 	} {

@@ -35,7 +35,7 @@ func TestImportOfBabelQueue(t *testing.T) {
 	assert.Contains(t, theirs.ok(t, "sweep"), "1 record removed")
 	r := cli.run(t, "import", "--former", "babelqueue", "--consumer", "ledger", "--retention", "ledger=0")
 	assert.Equal(t, 5, r.code)
-	assert.Contains(t, r.errOut, `there is no table "babelqueue"`)
+	assert.Contains(t, r.errOut, `table "babelqueue" does not exist`)
 }
 
 func TestImportIntoPartitions(t *testing.T) {
@@ -52,7 +52,7 @@ func TestImportIntoPartitions(t *testing.T) {
 	args := []string{"import", "--former", "txidem_messages", "--consumer", "ledger"}
 	r := cli.run(t, args...)
 	assert.Equal(t, 2, r.code)
-	assert.Contains(t, r.errOut, "--id-time has to say it")
+	assert.Contains(t, r.errOut, "--id-time is required")
 	answer := cli.object(t, 1, append(args, "--id-time", "uuidv7")...)
 	assert.EqualValues(t, 1, answer["copied"])
 	assert.EqualValues(t, 1, answer["left"])

@@ -161,7 +161,7 @@ func TestInPartitions(t *testing.T) {
 	for _, command := range []string{"seen", "replay-check", "forget"} {
 		r = cli.run(t, command, "id", "--id-time", "uuidv7")
 		assert.Equal(t, 2, r.code, r.errOut)
-		assert.Contains(t, r.errOut, `"id" has none in it: --made has to say it`)
+		assert.Contains(t, r.errOut, `"id" contains no time: pass it with --made`)
 	}
 	said := func(command string) []string { return []string{command, "id", "--made", made.Format(time.RFC3339)} }
 	assert.Equal(t, "seen", cli.object(t, 0, said("seen")...)["verdict"])
@@ -174,7 +174,7 @@ func TestInPartitions(t *testing.T) {
 	assert.Contains(t, cli.object(t, 0, append([]string{"replay-check"}, other...)...)["meaning"], has)
 	r = cli.run(t, append([]string{"forget"}, other...)...)
 	assert.Equal(t, 5, r.code)
-	assert.Contains(t, r.errOut, `the record of "id" has the time `+has+` and stays`)
+	assert.Contains(t, r.errOut, `the record of "id" has the message time `+has+` and was not deleted`)
 	assert.Equal(t, "id: forgotten\n", cli.ok(t, said("forget")...))
 
 	l.process(t, "id")

@@ -92,7 +92,7 @@ func TestBehindPgBouncer(t *testing.T) {
 	}))
 }
 
-// TestRightsOfAService has a role with the rights that docs/questions.md names, and no more.
+// TestRightsOfAService has a role with the rights that docs/schema.md names, and no more.
 func TestRightsOfAService(t *testing.T) {
 	t.Parallel()
 	l := newLedger(t)

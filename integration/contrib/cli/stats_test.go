@@ -40,7 +40,7 @@ func TestStats(t *testing.T) {
 	assert.Greater(t, size["table_needs_bytes"], 5*40.0)
 
 	text := on(l.db).ok(t, "stats", "--sample", "50")
-	assert.Contains(t, text, "at work now:")
+	assert.Contains(t, text, "active transactions:")
 }
 
 // TestStatsOfBloat has the table emptied without a vacuum.

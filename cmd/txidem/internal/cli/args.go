@@ -8,7 +8,7 @@ import (
 func exactly(n int, what string) cobra.PositionalArgs {
 	return func(c *cobra.Command, args []string) error {
 		if len(args) != n {
-			return usage("%s takes %s, got %d arguments: see %s --help", c.CommandPath(), what, len(args), c.CommandPath())
+			return usage("%s takes %s, but received %d: see %s --help", c.CommandPath(), what, len(args), c.CommandPath())
 		}
 		return nil
 	}

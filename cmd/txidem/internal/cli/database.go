@@ -28,10 +28,9 @@ type database struct {
 }
 
 func (d *database) addFlags(flags *pflag.FlagSet) {
-	flags.StringVar(&d.dsn, "dsn", "", "the database, as a URL or as key=value pairs (default TXIDEM_DSN, else DATABASE_URL, "+
-		"else PGHOST and the like)")
-	flags.StringVar(&d.schemaName, "schema", "public", "schema of the table")
-	flags.StringVar(&d.table, "table", layout.DefaultTable, "table of the records")
+	flags.StringVar(&d.dsn, "dsn", "", "connection URL or key=value pairs (default: from the environment)")
+	flags.StringVar(&d.schemaName, "schema", "public", "schema of the record table")
+	flags.StringVar(&d.table, "table", layout.DefaultTable, "name of the record table")
 }
 
 // source returns the connection string and the name of what it is from. An empty one has pgx read PGHOST and the like.
@@ -44,7 +43,7 @@ func (d *database) source() (dsn, name string) {
 			return dsn, name
 		}
 	}
-	return "", "PGHOST and the like"
+	return "", "the PG* environment variables"
 }
 
 // open returns a pool on a server that has answered. Close it. Its exec mode is one that every pooler can take: behind
@@ -63,7 +62,7 @@ func (d *database) asServices() (*pgxpool.Config, error) {
 	dsn, name := d.source()
 	config, err := parse.DSN(dsn)
 	if err != nil {
-		return nil, usage("%s is not a connection string that PostgreSQL's clients read: %w", name, err)
+		return nil, usage("invalid connection settings in %s: %w", name, err)
 	}
 	params := config.ConnConfig.RuntimeParams
 	params["application_name"] = cmp.Or(params["application_name"], "txidem")
@@ -75,29 +74,29 @@ func (d *database) connect(ctx context.Context, config *pgxpool.Config) (*pgxpoo
 	_, name := d.source()
 	pool, err := pgxpool.NewWithConfig(ctx, config)
 	if err != nil {
-		return nil, fail(Unreachable, "%s is of no use: %w", name, err)
+		return nil, fail(Unreachable, "cannot create a connection pool from %s: %w", name, err)
 	}
 	pingCtx, cancel := context.WithTimeout(ctx, connectLimit)
 	defer cancel()
 	if err := pool.Ping(pingCtx); err != nil {
 		go pool.Close() // which waits for the server again
 		if pingCtx.Err() != nil && ctx.Err() == nil {
-			err = fmt.Errorf("no answer within %s, as from a wrong address, or a pooler without a free connection: %w",
+			err = fmt.Errorf("timed out after %s (check the address, and that any pooler has a free connection): %w",
 				connectLimit, err)
 		}
 		err = cmp.Or(ctx.Err(), parse.RedactUser(err, config.ConnConfig.User))
-		return nil, fail(Unreachable, "no connection to the database of %s: %w", name, err)
+		return nil, fail(Unreachable, "cannot connect to the database using %s: %w", name, err)
 	}
 	return pool, nil
 }
 
 func (d *database) noTable(pool *pgxpool.Pool) error {
 	to := pool.Config().ConnConfig
-	missing := fmt.Sprintf("there is no table %q in schema %q of database %q", d.table, d.schemaName, cmp.Or(to.Database, to.User))
+	missing := fmt.Sprintf("table %q does not exist in schema %q of database %q", d.table, d.schemaName, cmp.Or(to.Database, to.User))
 	if d.isFormer {
-		return fail(Unknown, "%s: correct --former", missing)
+		return fail(Unknown, "%s: check --former", missing)
 	}
-	return fail(Unknown, "%s: correct --schema, --table or the database, or create it%s: %s", missing, d.passwordNote(),
+	return fail(Unknown, "%s: check --schema, --table and the database name, or create it%s: %s", missing, d.passwordNote(),
 		d.suggest(os.Getenv(variableFor("partition-by")), "migrate", "up"))
 }
 

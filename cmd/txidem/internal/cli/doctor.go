@@ -13,33 +13,35 @@ import (
 	"github.com/txidem/txidem-go/cmd/txidem/internal/doctor"
 )
 
-const aboutDoctor = `doctor looks for all that breaks txidem's promise on this server, or will, and changes nothing.
+const aboutDoctor = `Check the server, table, role and connection pooler for problems that can break
+the exactly-once guarantee. The command changes nothing.
 
-Give it the connection string of the services, since it looks with the eyes of that role: its rights and its settings.
-It prints nothing when all is well. Otherwise it says of each finding what is wrong, what that means for messages, and what
-to do, with the statements for psql or the txidem command to run, after one of the words
+Use the same connection string as your services, because privileges and settings
+depend on the role. There is no output if all checks pass. Each finding describes
+a problem, its effect and the fix, and has one of two severities:
 
-  broken   messages can be lost, run twice, or fail for good
-  advice   the promise holds as things are
+  broken   messages can be lost, processed twice or blocked; exits with 1
+  advice   worth reviewing, but does not affect the exit code
 
-  txidem doctor --handler-time 2m --retention ledger=30d --redelivery 14d --outage 7d
-  txidem doctor --watch 1m
+Use --accept to omit findings that are safe on your platform. It is ignored if a
+finding prevents the remaining checks from running. Finding names are stable:
 
-It ends with 1 when something is broken, and with 0 otherwise; the other codes are those of txidem --help.
+  server   server_version, fsync, full_page_writes, synchronous_commit,
+           autovacuum, clock, standby, standby_async, standby_missing,
+           standby_hidden
+  table    table, locked, unlogged, key, index, column, collation,
+           collation_version, trigger, rule, partitions, distribution,
+           migrations, retention, bloat, exposed, horizon
+  role     privileges, further_privileges, horizon_privileges, row_security,
+           client_encoding, default_transaction_read_only,
+           default_transaction_deferrable, statement_timeout,
+           transaction_timeout, idle_in_transaction_session_timeout
+  pooler   pool_mode, exec_mode, pgbouncer_query_timeout,
+           pgbouncer_transaction_timeout, pgbouncer_idle_transaction_timeout
 
---accept omits findings that are safe on your platform, unless a finding keeps doctor from finishing. The names are stable:
-
-  the server   server_version, fsync, full_page_writes, synchronous_commit, autovacuum, clock, standby, standby_async,
-               standby_missing, standby_hidden
-  the table    table, locked, unlogged, key, index, column, collation, collation_version, trigger, rule, partitions,
-               distribution, migrations, retention, bloat, exposed, horizon
-  the role     privileges, further_privileges, row_security, client_encoding, default_transaction_read_only,
-               default_transaction_deferrable, statement_timeout, transaction_timeout, idle_in_transaction_session_timeout,
-               horizon_privileges
-  the pooler   pool_mode, exec_mode, pgbouncer_query_timeout, pgbouncer_transaction_timeout,
-               pgbouncer_idle_transaction_timeout
-
-and look, with --watch, when the server could not be looked at.`
+With --watch, the command runs until it is interrupted. It marks new findings
+"came" and resolved findings "went". If the checks cannot run, for example during
+an outage, it reports a finding named "look".`
 
 // examination is the command's flags.
 type examination struct {
@@ -53,20 +55,22 @@ func newDoctor(a *app) *cobra.Command {
 	e := &examination{app: a}
 	c := &cobra.Command{
 		Use:   "doctor",
-		Short: "Find what breaks the promise on this server",
+		Short: "Check the server, table, role and pooler for problems",
 		Long:  aboutDoctor,
-		Args:  exactly(0, "no argument"),
-		RunE:  e.run,
+		Example: `  txidem doctor --handler-time 2m --retention ledger=30d --redelivery 14d --outage 7d
+  txidem doctor --watch 1m`,
+		Args: exactly(0, "no arguments"),
+		RunE: e.run,
 	}
 	flags := c.Flags()
 	e.retention.addFlag(flags)
-	flags.StringSliceVar(&e.Accept, "accept", nil, "omit the findings with these `names`, such as full_page_writes (repeatable)")
-	flags.Func("redelivery", "the `time`, such as 14d, for which the broker may deliver a message again: with --outage the "+
-		"least that a retention has to be", into(&e.Floor.Redelivery))
-	flags.Func("outage", "the longest `time` for which the consumers may be down", into(&e.Floor.LongestOutage))
-	flags.Func("handler-time", "the `time`, such as 2m, that the slowest handler takes: timeouts have to be longer",
+	flags.StringSliceVar(&e.Accept, "accept", nil, "omit the findings with these `names` (repeatable)")
+	flags.Func("redelivery", "`duration` of the broker's redelivery window; retentions must "+
+		"exceed this plus --outage", into(&e.Floor.Redelivery))
+	flags.Func("outage", "`duration` of the longest expected consumer outage", into(&e.Floor.LongestOutage))
+	flags.Func("handler-time", "`duration` of the slowest handler; timeouts must exceed it",
 		into(&e.HandlerTime))
-	flags.Func("watch", "look again after this `time`, and so on, and print what came and what went", into(&e.watch))
+	flags.Func("watch", "repeat the checks at this `interval` and print changes", into(&e.watch))
 	return c
 }
 

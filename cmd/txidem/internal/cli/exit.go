@@ -89,7 +89,7 @@ var lineBreak = regexp.MustCompile(`\s*\n\s*`)
 func inOneLine(err error) string {
 	var layout *migrations.LayoutError
 	if errors.As(err, &layout) {
-		return fmt.Sprintf("table %q of schema %q has %s: --partition-by has to agree, or name another --table",
+		return fmt.Sprintf("table %q in schema %q has %s: check --partition-by and --table",
 			layout.Table, layout.Schema, layout.Found)
 	}
 	text := lineBreak.ReplaceAllString(err.Error(), " ")

@@ -16,23 +16,29 @@ import (
 	"github.com/txidem/txidem-go/txidem"
 )
 
-const aboutForget = `Removes the records of messages, so that the next delivery of each runs the handler again. To have a
-message replayed:
+const aboutForget = `Delete the records of messages, so that their next delivery runs the handler
+again. To reprocess a message:
 
-  1. txidem forget --consumer ledger ID
-  2. have the broker deliver it again: redrive it from the dead letter queue, or publish it with the same id
+  1. Run txidem forget --consumer ledger ID.
+  2. Redrive the message from the dead-letter queue, or publish it again with the
+     same id.
 
-The first effect is still there: the handler has to bear that, or undo it before. Between the two steps the message can also
-run by a late copy of it; then what you deliver is a duplicate. A message that is older than the retention is parked instead
-of processed, where its time is known. Guard.Replay in a service has neither problem.
+The original effect is not undone. Undo it first, or make sure that the handler
+can apply it again safely. If a late duplicate arrives between the two steps, it
+is processed and your redelivery is skipped. If the message's time is known and
+is older than the retention, the redelivery is dead-lettered. Calling
+Guard.Replay from a service avoids these two cases.
 
-A copy that is being processed at this moment is waited for, for --wait at most. When it commits in that time its record is
-removed too, and the next delivery repeats its effect. When it does not, nothing is removed, the copy goes on undisturbed,
-and the command ends with 6: try again when it is done.
+If a delivery is in progress, the command waits for up to --wait. When the
+delivery commits in time, its record is deleted too. Otherwise the delivery
+continues, that id is skipped, and the command exits with 6.
 
-A message without a record is no error. A list has at most 5,000,000 ids and is removed in batches, with a progress bar on a
-terminal. --processed-from and --processed-to forget everything that was processed in a span of time instead, and leave
-messages in flight alone.` + aboutIDs
+An id without a record is not an error, but the command exits with 5 if the
+consumer has no records at all. A list can contain up to 5,000,000 ids and is
+deleted in batches.
+
+To forget all messages processed in a time range, pass --processed-from and
+--processed-to instead of ids. This skips deliveries that are in progress.` + aboutIDs
 
 func newForget(a *app) *cobra.Command {
 	var r role
@@ -40,14 +46,14 @@ func newForget(a *app) *cobra.Command {
 	var dryRun bool
 	c := &cobra.Command{
 		Use:   "forget ID...",
-		Short: "Have messages processed once more",
+		Short: "Delete records so that messages can be processed again",
 		Long:  aboutForget,
 		Example: `  txidem forget --consumer ledger 0193b0a2-7e1c-7cc3-98c4-dc0c0c07398f
   txidem forget --consumer ledger --dry-run - < ids.txt
   txidem forget --consumer ledger --processed-from 2026-01-31T12:00:00Z --processed-to 2026-01-31T13:00:00Z`,
 		Args: func(_ *cobra.Command, args []string) error {
 			if between.given() == (len(args) > 0) {
-				return usage("txidem forget takes the ids of messages, or a span of time: see txidem forget --help")
+				return usage("txidem forget takes either message ids or a time range: see txidem forget --help")
 			}
 			return nil
 		},
@@ -60,7 +66,7 @@ func newForget(a *app) *cobra.Command {
 	}
 	r.addMessageFlags(c)
 	between.addFlags(c)
-	c.Flags().BoolVar(&dryRun, "dry-run", false, "only say which have a record, or how many there are")
+	c.Flags().BoolVar(&dryRun, "dry-run", false, "show what would be deleted")
 	return c
 }
 
@@ -109,11 +115,12 @@ func (f *forgetAnswer) mistimed(ctx context.Context, pool *pgxpool.Pool, config 
 	for batch := range slices.Chunk(slices.Collect(f.with(noRecord)), lookupBatch) {
 		records, err := readValue[map[string]json.RawMessage](ctx, pool, render(timesQuery, config), batch, config.Consumer)
 		if err != nil {
-			return fmt.Errorf("looking for records with another time: %w", err)
+			return fmt.Errorf("checking the message times: %w", err)
 		}
 		for _, id := range batch {
 			if other := otherTime(config, id, records[id]); other != "" {
-				return fail(Unknown, "the record of %q has the time %s and stays: --made has to say that time", id, other)
+				return fail(Unknown, "the record of %q has the message time %s and was not deleted: pass "+
+					"that time with --made", id, other)
 			}
 		}
 	}

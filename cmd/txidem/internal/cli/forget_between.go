@@ -17,17 +17,20 @@ import (
 type span struct{ from, to string }
 
 func (s *span) addFlags(c *cobra.Command) {
-	c.Flags().Var((*singleFlag)(&s.from), "processed-from", "instead of ids: all that were processed from this time on")
-	c.Flags().Var((*singleFlag)(&s.to), "processed-to", "and before this one, like 2026-01-31T12:00:00Z")
+	c.Flags().Var((*singleFlag)(&s.from), "processed-from", "forget messages processed at or after this `time`")
+	c.Flags().Var((*singleFlag)(&s.to), "processed-to", "forget messages processed before this `time`")
 }
 
 func (s *span) given() bool { return s.from != "" || s.to != "" }
 
 func (s *span) parse() (from, to time.Time, err error) {
+	if s.from == "" || s.to == "" {
+		return from, to, usage("--processed-from and --processed-to must be used together")
+	}
 	from, fromErr := timeFlag("processed-from", s.from)
 	to, toErr := timeFlag("processed-to", s.to)
 	if err = errors.Join(fromErr, toErr); err == nil && !from.Before(to) {
-		err = usage("--processed-from is not before --processed-to")
+		err = usage("--processed-from must be earlier than --processed-to")
 	}
 	return from, to, err
 }
@@ -39,7 +42,7 @@ func (a *app) forgetBetween(c *cobra.Command, r *role, s *span, dryRun bool) err
 		return err
 	}
 	if r.former != "" {
-		return fail(Failed, "a span of time cannot be forgotten with --former: give the ids instead")
+		return fail(Failed, "a time range cannot be combined with --former: pass message ids instead")
 	}
 	ctx := c.Context()
 	return r.withGuard(c, a, nil, func(pool *pgxpool.Pool, config *txidem.Config, guard *txidem.Guard) error {
@@ -55,7 +58,7 @@ func (a *app) forgetBetween(c *cobra.Command, r *role, s *span, dryRun bool) err
 		}
 		result, err := removeBetween(ctx, guard, from, to, a.progress("forgetting"))
 		if one.Removed, one.Busy = result.Deleted, result.Busy; result.Busy {
-			err = fail(Busy, "another one is at work: try again when it is done")
+			err = fail(Busy, "another process is deleting this consumer's records: try again later")
 		}
 		if err == nil {
 			err = one.known(ctx, pool, config)

@@ -15,13 +15,13 @@ func group(c *cobra.Command) {
 			return c.Help()
 		}
 		if strings.ContainsAny(args[0], ":=") { // it may have a password in it
-			return usage("%s has no command of that name, and a connection string comes after --dsn: see %s --help",
+			return usage("unknown command for %s: pass a connection string with --dsn; see %s --help",
 				c.CommandPath(), c.CommandPath())
 		}
 		hint := ""
 		if like := c.SuggestionsFor(args[0]); len(like) > 0 {
-			hint = fmt.Sprintf(", did you mean %s", strings.Join(like, " or "))
+			hint = fmt.Sprintf(" (did you mean %s?)", strings.Join(like, " or "))
 		}
-		return usage("%s has no command %q%s: see %s --help", c.CommandPath(), args[0], hint, c.CommandPath())
+		return usage("unknown command %q%s: see %s --help", args[0], hint, c.CommandPath())
 	}
 }

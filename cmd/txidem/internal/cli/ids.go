@@ -22,10 +22,15 @@ const (
 
 const aboutIDs = `
 
-The argument "-" reads ids from the standard input: one per line, in UTF-8 or UTF-16, with any line ends. An id has at most
-1024 bytes and a list at most 256 MiB. A summary goes to the standard error. Ids are compared verbatim: if one has a record
-only after trimming, unquoting or splitting it into columns, the command exits with 2 before it does anything. For an id
-given as an argument it only warns. --verbatim turns that check off. From psql, export one column with -At.`
+Id lists:
+  The argument "-" reads one id per line from standard input, in UTF-8 or UTF-16,
+  and prints a summary to standard error. The limits are 1024 bytes per id and
+  256 MiB per list. To export ids with psql, select one column and use -At.
+
+  Ids must match exactly. If a listed id would match a record only after
+  trimming, unquoting or splitting into columns, the command changes nothing and
+  exits with 2. For an id passed as an argument, it prints a warning instead.
+  Use --verbatim to disable this check.`
 
 // fromStdin is the argument that stands for the ids on the standard input.
 const fromStdin = "-"
@@ -50,7 +55,7 @@ func (r *role) ids(c *cobra.Command, args []string, limit int) ([]string, error)
 		ids = append(slices.Insert(listed, 0, args[:i]...), after...)
 	}
 	if r.made != "" && len(ids) > 1 {
-		return nil, usage("--made is for one message, and there are %d", len(ids))
+		return nil, usage("--made applies to a single message, but %d ids were given", len(ids))
 	}
 	return ids, nil
 }
@@ -104,7 +109,8 @@ func checkSpelling(c *cobra.Command, guard *txidem.Guard, config *txidem.Config,
 			}
 			problem := fmt.Sprintf("the id %+q matches a record only after trimming or unquoting, as %+q", id, alternatives[i][match])
 			if !slices.Contains(c.Flags().Args(), id) {
-				return usage("%s: nothing was done; remove padding, quotes and other columns, or add --verbatim if the id is right", problem)
+				return usage("%s: nothing was changed; remove padding, quotes and extra columns, or add --verbatim "+
+					"if the id is correct", problem)
 			}
 			notef(c, "warning: %s: it is used as given", problem)
 		}

@@ -12,39 +12,44 @@ import (
 	"github.com/txidem/txidem-go/txidem"
 )
 
-const aboutImport = `Copies the live records of the table that --former names into the one that --table names, for one
-consumer, while messages are delivered. Both are in the schema that --schema names. No id is forgotten in this order:
+const aboutImport = `Copy one consumer's unexpired records from the --former table to --table. Both
+tables must be in --schema. The import runs in short transactions while consumers
+keep running, and is safe to interrupt and repeat.
 
-  1. txidem migrate up
-  2. Roll out a Config with Former: "babelqueue_idempotency" and the Retention, which knows both tables. Instances with
-     the old one work beside it.
-  3. When the last instance with the old one has ended: txidem import, with the same --consumer and --retention.
-  4. When nothing is left: roll out the Config without Former, and drop the former table when the last instance with it
-     has ended.
+To switch from a BabelQueue table without losing a record:
 
-The table of BabelQueue's PHP store (bq_idempotency) is recognized too. Its completed messages are copied, and those that a
-PHP worker still holds are counted as left.
+  1. Run txidem migrate up.
+  2. Deploy with Config.Former set to "babelqueue_idempotency" and with your
+     Config.Retention. Old and new instances can run concurrently.
+  3. After the last old instance has stopped, run txidem import with the same
+     consumer and retention.
+  4. When it reports "0 left", deploy without Config.Former. Drop the former
+     table once no instance uses it.
 
-A plain table of txidem is copied into one in partitions in the same way, after txidem maintain; that needs --id-time.
-Records that could not be copied are counted as left: keep Former until the retention has passed. It goes by small steps
-beside deliveries, and can be interrupted and repeated.
+The former table can also be bq_idempotency, from BabelQueue's PHP store. Its
+completed messages are copied. Those that a PHP worker holds count as left.
 
-It exits with 1 if records were left, and with 2 if a retention such as 12m (minutes) would skip records that are more than a
-day old: write 12mo or 12min. It warns if the former table only has records of other consumers.`
+The same steps move a plain txidem table to a partitioned one. Run txidem maintain
+after step 1, and pass --id-time in step 3. If some records cannot be copied,
+keep Config.Former until the retention plus five minutes has passed.
+
+Exits with 1 if records are left. Exits with 2 if an ambiguous retention such as
+12m (minutes) would skip records that are more than a day old: write 12mo or
+12min. Warns if the former table contains only other consumers' records.`
 
 func newImport(a *app) *cobra.Command {
 	var r role
 	var dryRun bool
 	c := &cobra.Command{
 		Use:     "import",
-		Short:   "Copy the records of BabelQueue, or of a plain table, into this one",
+		Short:   "Copy records from a BabelQueue table or a plain txidem table",
 		Long:    aboutImport,
 		Example: "  txidem import --former babelqueue_idempotency --consumer ledger --retention ledger=30d",
-		Args:    exactly(0, "no argument"),
+		Args:    exactly(0, "no arguments"),
 		RunE:    func(c *cobra.Command, _ []string) error { return a.importRecords(c, &r, dryRun) },
 	}
 	r.addFlags(c)
-	c.Flags().BoolVar(&dryRun, "dry-run", false, "only count the live records of the former table")
+	c.Flags().BoolVar(&dryRun, "dry-run", false, "count the former table's unexpired records without copying")
 	return c
 }
 
@@ -64,16 +69,16 @@ func (i *importAnswer) text(w *printer) {
 
 func (a *app) importRecords(c *cobra.Command, r *role, dryRun bool) error {
 	if r.former == "" {
-		return usage("--former is needed: the table whose records are to be copied, like babelqueue_idempotency")
+		return usage("--former is required: name the table to copy from, such as babelqueue_idempotency")
 	}
 	if _, said := r.retention[r.consumer]; !said {
-		return usage("--retention has to name the consumer, as its Config does: the records are copied so that they expire when " +
-			"they would have; ledger=0 is for ever")
+		return usage("--retention must include the consumer, so that copied records expire on time: pass its Config.Retention, " +
+			"such as ledger=30d, or ledger=0 for no expiry")
 	}
 	ctx := c.Context()
 	return r.withGuard(c, a, nil, func(pool *pgxpool.Pool, into *txidem.Config, guard *txidem.Guard) error {
 		if layout.Of(into.Layout).TimeInKey() && r.idTime == "" {
-			return usage("%s is in partitions by the time of the messages: --id-time has to say it", qualified(into))
+			return usage("%s is partitioned by message time: --id-time is required", qualified(into))
 		}
 		countLive, err := a.checkFormer(c, pool, into, r)
 		if err != nil {
@@ -101,8 +106,8 @@ func (a *app) checkFormer(c *cobra.Command, pool *pgxpool.Pool, into *txidem.Con
 	expected := layout.Of(into.Layout).Replaces // not nil, because txidem.New has accepted Former
 	switch {
 	case layout.Of(config.Layout).ProcessedColumn != expected.ProcessedColumn:
-		return nil, fail(Failed, "cannot import %q into %s: a plain table imports from BabelQueue's, and a partitioned table from "+
-			"a plain one; correct --former or --table", r.former, qualified(into))
+		return nil, fail(Failed, "cannot import %q into %s: the supported imports are BabelQueue to plain, and plain to "+
+			"partitioned; check --former and --table", r.former, qualified(into))
 	case php:
 		query := render(phpLiveQuery, config)
 		return func() (int64, error) { return readValue[int64](ctx, pool, query) }, nil

@@ -39,7 +39,7 @@ func (a *app) inspect(c *cobra.Command, r *role, args []string, q question) erro
 		return err
 	}
 	if len(ids) == 0 {
-		return usage("the standard input has no ids")
+		return usage("standard input contains no ids")
 	}
 	return r.withGuard(c, a, ids, func(pool *pgxpool.Pool, config *txidem.Config, guard *txidem.Guard) error {
 		all, err := q.askAll(ctx, pool, guard, config, ids, a.progress("checking"))
@@ -47,7 +47,7 @@ func (a *app) inspect(c *cobra.Command, r *role, args []string, q question) erro
 			return err
 		}
 		if _, named := r.retention[r.consumer]; !named && len(r.retention) > 0 {
-			notef(c, "warning: --retention does not name consumer %q, so its records count as never expiring", r.consumer)
+			notef(c, "warning: --retention does not include consumer %q, so its records are treated as never expiring", r.consumer)
 		}
 		yes := all.Summary[q.yes] == len(ids)
 		if args[0] != fromStdin {

@@ -43,7 +43,7 @@ func migrateFlags(l *layout.Layout) []string {
 
 // addPartitionBy adds --partition-by to one of the flag sets of c.
 func (s *schema) addPartitionBy(c *cobra.Command, flags *pflag.FlagSet) {
-	flags.StringVar(&s.partitionBy, "partition-by", "", "the table is in partitions, each for a day, week or month")
+	flags.StringVar(&s.partitionBy, "partition-by", "", "partition `interval` of the table: day, week or month")
 	complete(c, "partition-by", "day", "week", "month")
 }
 
@@ -56,7 +56,7 @@ var intervals = map[string]migrations.Interval{
 func (a *app) migrations() (*migrations.Config, error) {
 	interval, known := intervals[a.partitionBy]
 	if !known {
-		return nil, usage("--partition-by is %q: it must be day, week or month", a.partitionBy)
+		return nil, usage("--partition-by must be day, week or month, not %q", a.partitionBy)
 	}
 	return &migrations.Config{
 		Schema: a.schemaName, Table: a.table, PartitionBy: interval, BabelQueue: a.babelQueue, LockTimeout: a.lockTimeout,
@@ -83,9 +83,9 @@ func (d *database) config(ctx context.Context, pool *pgxpool.Pool) (*txidem.Conf
 	case errors.Is(err, pgx.ErrNoRows):
 		return nil, d.noTable(pool)
 	case err != nil:
-		return nil, fmt.Errorf("looking for the table: %w", err)
+		return nil, fmt.Errorf("detecting the table's layout: %w", err)
 	case !t.hasRecordColumns:
-		return nil, fail(Unknown, "table %q in schema %q is not one of txidem's records: correct --schema or --table",
+		return nil, fail(Unknown, "table %q in schema %q is not a txidem record table: check --schema and --table",
 			d.table, d.schemaName)
 	case t.php:
 		return nil, fail(Unknown, "table %q in schema %q %w", d.table, d.schemaName, errPHPTable)

@@ -18,18 +18,25 @@ import (
 	"github.com/txidem/txidem-go/txidem"
 )
 
-const aboutMaintain = `Looks after a table that was made with --partition-by: it makes partitions for the coming days,
-without which no message can be processed, and drops those that are older than the longest retention.
+const aboutMaintain = `Create upcoming partitions, and drop those older than the longest retention.
+A partitioned table cannot accept a message until its partition exists. The
+command also revokes privileges on partitions that exceed those on the table.
 
-Name every consumer of the table from the first run on. The first run also makes the partitions of the past, as far back as
-the longest retention, and no later one does. A partition that holds a record of another consumer is kept. With a consumer
-that keeps its records for ever, nothing is dropped. Privileges on a partition that exceed those on the table are revoked.
+Run it as the table's owner: once after txidem migrate up, and then hourly unless
+a service runs migrations.RunMaintainer. It does not block deliveries.
 
-A retention such as 12m means minutes: write 12mo or 12min. If it would drop a partition with that consumer's records more
-than two days after the partition expired, the command still creates partitions, but drops none and exits with 2.
+List every consumer in --retention, starting with the first run. Only the first
+run creates past partitions, going back as far as the longest retention. If any
+retention is 0, nothing is dropped.
 
-No delivery waits for it. Run it once after migrate up, before the first message, and then once an hour, as a cron job, where
-no service runs migrations.RunMaintainer. The role must own the table.`
+An expired partition is kept if it contains a record of an unlisted consumer, or
+for up to a day longer if it contains a leased message. --only-these skips that
+scan and drops such records too.
+
+A retention such as 12m means minutes: write 12mo or 12min to be explicit. If an
+ambiguous retention would drop that consumer's records in a partition that
+expired more than two days ago, the command creates partitions, drops none and
+exits with 2.`
 
 func newMaintain(a *app) *cobra.Command {
 	var o migrations.MaintainOptions
@@ -37,10 +44,10 @@ func newMaintain(a *app) *cobra.Command {
 	var ahead string
 	c := &cobra.Command{
 		Use:     "maintain",
-		Short:   "Make partitions ahead, and drop those that have expired",
+		Short:   "Create upcoming partitions and drop expired ones",
 		Long:    aboutMaintain,
 		Example: "  txidem maintain --partition-by week --retention ledger=365d --retention email=30d",
-		Args:    exactly(0, "no argument"),
+		Args:    exactly(0, "no arguments"),
 		RunE: func(c *cobra.Command, _ []string) error {
 			var err error
 			if o.Ahead, err = parse.Duration(ahead); err != nil {
@@ -52,9 +59,9 @@ func newMaintain(a *app) *cobra.Command {
 	}
 	retention.addFlag(c.Flags())
 	a.addPartitionBy(c, c.Flags())
-	c.Flags().StringVar(&ahead, "ahead", "14d", "how long messages find their partitions without another run")
-	c.Flags().BoolVar(&o.OnlyThese, "only-these", false, "no other consumer uses the table: drop without reading")
-	c.Flags().BoolVar(&o.DryRun, "dry-run", false, "only say what would be made, dropped and revoked")
+	c.Flags().StringVar(&ahead, "ahead", "14d", "create partitions for this `duration` into the future")
+	c.Flags().BoolVar(&o.OnlyThese, "only-these", false, "assume that --retention lists every consumer, and drop without scanning")
+	c.Flags().BoolVar(&o.DryRun, "dry-run", false, "show what would be created, dropped and revoked")
 	return c
 }
 
@@ -98,7 +105,7 @@ func (m *maintainAnswer) text(w *printer) {
 		would = "would be "
 	}
 	for _, name := range m.Created {
-		w.linef("%s: %smade", name, would)
+		w.linef("%s: %screated", name, would)
 	}
 	for _, name := range m.Dropped {
 		w.linef("%s: %sdropped", name, would)
@@ -120,15 +127,15 @@ func (a *app) maintain(c *cobra.Command, o migrations.MaintainOptions, retention
 		return err
 	}
 	if config.PartitionBy == 0 {
-		return usage("--partition-by is needed: what the table was made with; a table without partitions has txidem sweep instead")
+		return usage("--partition-by is required: pass the table's partition interval, or use txidem sweep if it is not partitioned")
 	}
 	if len(o.Retention) == 0 {
-		return usage("--retention has to name every consumer of the table, like ledger=365d, or ledger=0 for ever")
+		return usage("--retention is required: list every consumer of the table, such as ledger=365d, or ledger=0 for no expiry")
 	}
 	return a.onTable(c.Context(), func(pool *pgxpool.Pool, table *txidem.Config) error {
 		first, err := readValue[bool](c.Context(), pool, noPartitionsQuery, qualified(table))
 		if err != nil {
-			return fmt.Errorf("looking for partitions: %w", err)
+			return fmt.Errorf("checking for existing partitions: %w", err)
 		}
 		stopped := retention.checkUnits(func(consumer string) (bool, error) {
 			return a.dropsOverdue(c.Context(), pool, table, config, o, consumer)
@@ -142,7 +149,7 @@ func (a *app) maintain(c *cobra.Command, o migrations.MaintainOptions, retention
 		case err != nil && !m.changed():
 			return err
 		case first:
-			retention.warnUnits(c, "and no later run creates older partitions than this first run")
+			retention.warnUnits(c, "and only this first run creates past partitions")
 		case len(m.Dropped) > 0:
 			retention.warnUnits(c, "and partitions are dropped accordingly")
 		}

@@ -29,19 +29,19 @@ type role struct {
 func (r *role) addFlags(c *cobra.Command) {
 	r.wait = txidem.DefaultInFlightWait
 	flags := c.Flags()
-	flags.Var((*singleFlag)(&r.consumer), "consumer", "whose messages: the Consumer in the Config of the service (required)")
+	flags.Var((*singleFlag)(&r.consumer), "consumer", "consumer `name`, as in Config.Consumer (required)")
 	r.retention.addFlag(flags)
-	flags.StringVar(&r.idTime, "id-time", "", "the ids have their time in them, as `kind` uuidv7 or ulid")
-	flags.Var((*singleFlag)(&r.former), "former", "the `table` that this one takes over from, as in the Config")
+	flags.StringVar(&r.idTime, "id-time", "", "read message times from ids of this `format`: uuidv7 or ulid")
+	flags.Var((*singleFlag)(&r.former), "former", "the `table` being replaced, as in Config.Former")
 	complete(c, "id-time", "uuidv7", "ulid")
 }
 
 // addMessageFlags adds those for a command about single messages.
 func (r *role) addMessageFlags(c *cobra.Command) {
 	r.addFlags(c)
-	c.Flags().Var((*singleFlag)(&r.made), "made", "the `time` of the message, like 2026-01-31T12:00:00Z, if its id has none")
-	c.Flags().BoolVar(&r.verbatim, "verbatim", false, "accept ids that look padded or quoted")
-	addDuration(c.Flags(), &r.wait, "wait", txidem.DefaultInFlightWait, "how long to wait for a copy in flight")
+	c.Flags().Var((*singleFlag)(&r.made), "made", "message `time`, if the id does not contain it")
+	c.Flags().BoolVar(&r.verbatim, "verbatim", false, "do not check ids for padding, quotes or extra columns")
+	addDuration(c.Flags(), &r.wait, "wait", txidem.DefaultInFlightWait, "how long to wait for a delivery in progress")
 }
 
 // messageTime returns what Config.MessageTime is to be.
@@ -58,7 +58,7 @@ func (r *role) messageTime() (func(id string) (time.Time, bool), error) {
 	case "ulid":
 		return txidem.TimeOfULID, nil
 	default:
-		return nil, usage("--id-time is %q: it must be uuidv7 or ulid", r.idTime)
+		return nil, usage("--id-time must be uuidv7 or ulid, not %q", r.idTime)
 	}
 }
 
@@ -67,10 +67,10 @@ func (r *role) withGuard(
 	c *cobra.Command, a *app, ids []string, fn func(pool *pgxpool.Pool, config *txidem.Config, guard *txidem.Guard) error,
 ) error {
 	if r.consumer == "" {
-		return usage("--consumer is needed: txidem stats lists those that have records")
+		return usage("--consumer is required: run txidem stats to list the consumers")
 	}
 	if r.wait == 0 { // which is the default to a Config
-		return usage("--wait is 0: it must be positive")
+		return usage("--wait must be greater than 0")
 	}
 	messageTime, err := r.messageTime()
 	if err != nil {
@@ -111,11 +111,10 @@ func timed(c *txidem.Config, id string) error {
 		return nil
 	}
 	if c.MessageTime == nil {
-		return usage("the table is in partitions by the time of the messages: --id-time or --made has to say it")
+		return usage("the table is partitioned by message time: --id-time or --made is required")
 	}
 	if _, known := c.MessageTime(id); !known {
-		return usage("the table is in partitions by the time of the messages, and the id %q has none in it: --made has to "+
-			"say it", id)
+		return usage("the table is partitioned by message time, and id %q contains no time: pass it with --made", id)
 	}
 	return nil
 }
@@ -127,11 +126,11 @@ func known(ctx context.Context, pool *pgxpool.Pool, c *txidem.Config) error {
 	}
 	there, err := readValue[bool](ctx, pool, render(consumerQuery, c), c.Consumer)
 	if err != nil {
-		return fmt.Errorf("looking for the consumer: %w", err)
+		return fmt.Errorf("checking for the consumer's records: %w", err)
 	}
 	if !there {
-		return fail(Unknown, "consumer %q has no record in %s: correct --consumer (txidem stats lists them), or nothing was "+
-			"processed yet", c.Consumer, qualified(c))
+		return fail(Unknown, "consumer %q has no records in %s: it is idle, or --consumer is misspelled; run txidem stats "+
+			"to list the consumers", c.Consumer, qualified(c))
 	}
 	return nil
 }
@@ -143,7 +142,7 @@ func recordOf(ctx context.Context, pool *pgxpool.Pool, c *txidem.Config, id stri
 		return nil, nil
 	}
 	if err != nil {
-		return nil, fmt.Errorf("looking at the record: %w", err)
+		return nil, fmt.Errorf("reading the record: %w", err)
 	}
 	return record, nil
 }

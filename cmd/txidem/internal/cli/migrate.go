@@ -10,16 +10,18 @@ import (
 	"github.com/txidem/txidem-go/migrations"
 )
 
-const aboutMigrate = `Makes the table of the records and changes it for a newer version of txidem, or prints the SQL for a
-migration tool of yours. Use one way or the other: what another tool has made is at version 0 here.
+const aboutMigrate = `Create or upgrade the record table, or print the SQL for your own migration tool.
+Do not mix the two methods: txidem does not track migrations that another tool
+applied, and reports such a table as version 0.
 
-A step that changes a table in use waits for the handlers at work, for --lock-timeout at most; deliveries never wait for it
-longer than half a second at a time.`
+To alter a table that is in use, up and down wait for running handlers, for up to
+--lock-timeout. While they wait, they block deliveries for at most half a second
+at a time.`
 
 func newMigrate(a *app) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "migrate",
-		Short: "Make the table, and change it for a newer txidem",
+		Short: "Create or upgrade the record table",
 		Long:  aboutMigrate,
 	}
 	group(c)
@@ -28,26 +30,29 @@ func newMigrate(a *app) *cobra.Command {
 	return c
 }
 
-const aboutMigrateUp = `Applies all steps that are missing, in one transaction: all of them or none. Any number of
-deployments may do so at once. The schema has to exist, and the role needs CREATE on it. If only an optional step is
-missing and the role may not apply it, the command warns and exits with 0.`
+const aboutMigrateUp = `Apply all pending migrations in one transaction. It is safe to run this command
+from several processes concurrently. The schema must exist, and the role needs
+the CREATE privilege on it.
+
+If only an optional migration is pending and the role lacks the privileges for
+it, the command prints a warning and exits with 0.`
 
 func newMigrateUp(a *app) *cobra.Command {
 	var dryRun bool
 	c := &cobra.Command{
 		Use:   "up",
-		Short: "Apply all steps that are missing",
+		Short: "Apply all pending migrations",
 		Long:  aboutMigrateUp,
 		Example: `  txidem migrate up
   txidem migrate up --partition-by week   # then txidem maintain, before the first message`,
-		Args: exactly(0, "no argument"),
+		Args: exactly(0, "no arguments"),
 		RunE: func(c *cobra.Command, _ []string) error {
 			return a.migrate(c, func(ctx context.Context, pool *pgxpool.Pool, config *migrations.Config) (*stepsAnswer, error) {
 				return up(ctx, pool, config, dryRun)
 			})
 		},
 	}
-	c.Flags().BoolVar(&dryRun, "dry-run", false, "only say which steps are missing, without checking privileges")
+	c.Flags().BoolVar(&dryRun, "dry-run", false, "list the pending migrations without checking privileges")
 	return c
 }
 
@@ -72,7 +77,7 @@ func (a *app) migrate(
 		return err
 	}
 	if steps.skipped != nil {
-		notef(c, "warning: optional steps were not applied: %s", inOneLine(steps.skipped))
+		notef(c, "warning: optional migrations were not applied: %s", inOneLine(steps.skipped))
 	}
 	return a.print(c, steps)
 }
@@ -100,13 +105,13 @@ type stepsAnswer struct {
 func (s *stepsAnswer) text(w *printer) {
 	switch {
 	case s.skipped != nil:
-		w.linef("the schema stays at version %d", s.From)
+		w.linef("the schema remains at version %d", s.From)
 	case len(s.Steps) == 0:
 		w.linef("the schema is at version %d: nothing to do", s.From)
 	case s.DryRun:
-		w.linef("the schema is at version %d and would go to %d: %v", s.From, s.To, s.Steps)
+		w.linef("would migrate from version %d to %d: %v", s.From, s.To, s.Steps)
 	default:
-		w.linef("the schema went from version %d to %d: %v", s.From, s.To, s.Steps)
+		w.linef("migrated from version %d to %d: %v", s.From, s.To, s.Steps)
 	}
 }
 

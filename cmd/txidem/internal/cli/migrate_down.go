@@ -9,25 +9,29 @@ import (
 	"github.com/txidem/txidem-go/migrations"
 )
 
-const aboutMigrateDown = `Takes back the newest step, one at a time. Taking back the first one drops the record of every
-processed message, so that each that is delivered again runs again: that needs --drop-records. Before taking back 0003_leases
-have the workers that use leases end, or the messages that they hold stay held for ever.`
+const aboutMigrateDown = `Roll back the latest applied migration.
+
+Rolling back the first migration drops the table, after which any redelivered
+message can be processed again. This requires --drop-records.
+
+Before rolling back 0003_leases, stop the workers that use leases and let them
+finish. A message that is still leased would remain blocked indefinitely.`
 
 func newMigrateDown(a *app) *cobra.Command {
 	var dryRun, dropRecords bool
 	c := &cobra.Command{
 		Use:   "down",
-		Short: "Take back the newest step",
+		Short: "Roll back the latest migration",
 		Long:  aboutMigrateDown,
-		Args:  exactly(0, "no argument"),
+		Args:  exactly(0, "no arguments"),
 		RunE: func(c *cobra.Command, _ []string) error {
 			return a.migrate(c, func(ctx context.Context, pool *pgxpool.Pool, config *migrations.Config) (*stepsAnswer, error) {
 				return down(ctx, pool, config, dryRun, dropRecords)
 			})
 		},
 	}
-	c.Flags().BoolVar(&dryRun, "dry-run", false, "only say which step would be taken back")
-	c.Flags().BoolVar(&dropRecords, "drop-records", false, "take back the first step too, and with it every record")
+	c.Flags().BoolVar(&dryRun, "dry-run", false, "show which migration would be rolled back")
+	c.Flags().BoolVar(&dropRecords, "drop-records", false, "allow rolling back the first migration, which deletes all records")
 	return c
 }
 
@@ -39,8 +43,7 @@ func down(
 		return nil, err
 	}
 	if state.Current == 1 && !dropRecords {
-		return nil, usage("the first step is the table itself: --drop-records takes it back, with the record of every processed " +
-			"message")
+		return nil, usage("rolling back the first migration drops the table and all its records: pass --drop-records to confirm")
 	}
 	if dryRun {
 		would := &stepsAnswer{DryRun: true, From: state.Current, To: max(0, state.Current-1), Steps: []string{}}
@@ -54,7 +57,8 @@ func down(
 		return nil, err
 	}
 	if report.From != state.Current {
-		return nil, fail(Busy, "somebody else has changed the schema from version %d to %d meanwhile: nothing was taken back",
+		return nil, fail(Busy, "another process migrated the schema from version %d to %d, so nothing was rolled back: check "+
+			"txidem migrate status",
 			state.Current, report.From)
 	}
 	return &stepsAnswer{From: report.From, To: report.To, Steps: names(report.Applied)}, nil

@@ -11,33 +11,35 @@ import (
 	"github.com/txidem/txidem-go/migrations"
 )
 
-const aboutMigratePrint = `Prints the SQL of all steps, which is plain SQL without transaction control:
+const aboutMigratePrint = `Print the migrations as plain SQL without BEGIN or COMMIT:
 
   txidem migrate print | psql -1 -v ON_ERROR_STOP=1
 
-With --format it is in the form of a migration tool, a file for each step, and --dir says where to write them:
+Use --format and --dir to write files for a migration tool:
 
-  goose            NNNNN_txidem_….sql, both directions in one file
-  tern             NNN_txidem_….sql, both directions in one file
-  golang-migrate   NNNNNN_txidem_….up.sql and .down.sql
-  atlas            N_txidem_….sql, the way up only; run "atlas migrate hash" after it
+  goose            NNNNN_txidem_NAME.sql, up and down in one file
+  tern             NNN_txidem_NAME.sql, up and down in one file
+  golang-migrate   NNNNNN_txidem_NAME.up.sql and .down.sql
+  atlas            N_txidem_NAME.sql, up only; then run "atlas migrate hash"
 
-All steps can run in the transaction that these tools make for each file. A step that changes a table in use has to wait for
-the handlers at work, and deliveries wait behind it: so each begins by a lock_timeout of two seconds, after which it fails
-and changes nothing. Run the tool again then; golang-migrate wants its "force" first, with the version before that step.
+Set --first so that the files are numbered after your existing migrations. When
+you upgrade txidem, set --after to the number of txidem migrations that you
+already have.
 
---first is the number of the first file, so that they follow yours. When a newer txidem has more steps, --after leaves out
-those that you have: the version that txidem migrate status calls newest today.`
+Each migration can run inside the tool's transaction. Altering a table that is in
+use waits for running handlers and blocks new deliveries, so each migration sets
+a lock_timeout of two seconds. If it times out, it changes nothing and you can
+run the tool again. With golang-migrate, first "force" the previous version.`
 
 func newMigratePrint(a *app) *cobra.Command {
 	var p printing
 	c := &cobra.Command{
 		Use:   "print",
-		Short: "Print the SQL, for psql or for a migration tool of yours",
+		Short: "Print the migrations for psql or a migration tool",
 		Long:  aboutMigratePrint,
 		Example: `  txidem migrate print --format goose --dir db/migrations --first 20260131120000
   txidem migrate print --down | psql -1 -v ON_ERROR_STOP=1   # drops the table`,
-		Args: exactly(0, "no argument"),
+		Args: exactly(0, "no arguments"),
 		RunE: func(c *cobra.Command, _ []string) error {
 			config, err := a.migrations()
 			if err != nil {
@@ -72,11 +74,11 @@ type printing struct {
 
 func (p *printing) addFlags(c *cobra.Command) {
 	flags := c.Flags()
-	flags.StringVar(&p.format, "format", "sql", "sql, goose, tern, golang-migrate or atlas")
-	flags.StringVar(&p.dir, "dir", "", "write the files into this folder, which has to exist (default: print them)")
-	flags.Int64Var(&p.first, "first", 1, "the number of the first file")
-	flags.IntVar(&p.after, "after", 0, "leave out the steps up to this version")
-	flags.BoolVar(&p.down, "down", false, "the way back, with --format sql")
+	flags.StringVar(&p.format, "format", "sql", "output format: sql, goose, tern, golang-migrate or atlas")
+	flags.StringVar(&p.dir, "dir", "", "write files to this existing `directory` instead of printing them")
+	flags.Int64Var(&p.first, "first", 1, "`number` of the first file")
+	flags.IntVar(&p.after, "after", 0, "omit migrations up to and including this `version`")
+	flags.BoolVar(&p.down, "down", false, "print the down migrations (--format sql only)")
 	complete(c, "format", formatNames()...)
 	_ = c.MarkFlagDirname("dir")
 }
@@ -86,13 +88,13 @@ func (p *printing) files(steps []migrations.Migration) (files, error) {
 	format, known := formats[p.format]
 	switch {
 	case !known:
-		return files{}, usage("--format is %q: it must be one of %v", p.format, formatNames())
+		return files{}, usage("--format must be one of %v, not %q", formatNames(), p.format)
 	case p.down && p.format != "sql":
-		return files{}, usage("--down is for --format sql: %s has its own way back", p.format)
+		return files{}, usage("--down requires --format sql: use %s itself to roll back", p.format)
 	case p.first < 1:
-		return files{}, usage("--first is %d: it must be positive", p.first)
+		return files{}, usage("--first must be positive, not %d", p.first)
 	case p.after < 0 || p.after >= len(steps):
-		return files{}, usage("--after is %d: the newest version is %d", p.after, len(steps))
+		return files{}, usage("--after must be at least 0 and less than the latest version (%d), not %d", len(steps), p.after)
 	}
 	if p.down {
 		format = backwards
@@ -131,7 +133,7 @@ func (f *files) write(dir string) error {
 		case errors.Is(err, fs.ErrNotExist):
 			err = os.WriteFile(path, []byte(one.Text), 0o644) //nolint:gosec // it is source, which others read
 		case err == nil && string(there) != one.Text:
-			return usage("%s exists with another text: remove it, or take another --first", path)
+			return usage("%s already exists with different content: remove it, or change --first", path)
 		}
 		if err != nil {
 			return usage("--dir: %w", err)

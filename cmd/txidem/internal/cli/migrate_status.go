@@ -8,16 +8,17 @@ import (
 	"github.com/txidem/txidem-go/migrations"
 )
 
-const aboutMigrateStatus = `Says which version the schema has and which steps are missing. It only reads.
+const aboutMigrateStatus = `Show the schema version and the pending migrations. The command is read-only.
 
-It exits with 1 if a required step is missing, and with 0 otherwise. Optional steps are listed separately.`
+Exits with 1 if a required migration is pending. Optional migrations are listed
+separately and do not affect the exit code.`
 
 func newMigrateStatus(a *app) *cobra.Command {
 	return &cobra.Command{
 		Use:   "status",
-		Short: "Which version does the schema have?",
+		Short: "Show the schema version and pending migrations",
 		Long:  aboutMigrateStatus,
-		Args:  exactly(0, "no argument"),
+		Args:  exactly(0, "no arguments"),
 		RunE: func(c *cobra.Command, _ []string) error {
 			config, err := a.migrations()
 			if err != nil {
@@ -59,6 +60,6 @@ func newStatusAnswer(state migrations.State) *statusAnswer {
 func (s *statusAnswer) text(w *printer) {
 	w.linef("%s", s.line)
 	if len(s.Optional) > 0 {
-		w.linef("optional steps not applied: %v", s.Optional)
+		w.linef("optional migrations not applied: %v", s.Optional)
 	}
 }

@@ -30,7 +30,7 @@ func reading(ctx context.Context, pool *pgxpool.Pool, fn func(tx pgx.Tx) error) 
 	})
 	var refusal *pgconn.PgError
 	if errors.As(err, &refusal) && refusal.Code == lockNotAvailable {
-		return fail(Busy, "the table is locked, by a migration perhaps: try again")
+		return fail(Busy, "the table is locked, possibly by a migration: try again later")
 	}
 	return err
 }

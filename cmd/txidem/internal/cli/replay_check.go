@@ -11,32 +11,36 @@ import (
 	"github.com/txidem/txidem-go/txidem"
 )
 
-const aboutReplayCheck = `Says what would become of a message if the broker delivered it again now:
+const aboutReplayCheck = `Show what would happen if the broker delivered a message now:
 
-  would run        there is no live record: the handler would be called
-  duplicate        it was processed: it would be acked, and the handler not called
-  in flight        a copy is being processed, or the message is leased: it would be redelivered later. The server process
-                   that holds it is shown; when its worker is gone for good, SELECT pg_terminate_backend(PID) frees it
-  too old          older than the retention and without a record: it would be parked
-  from the future  its time is more than five minutes ahead of the server's clock: it would be parked
-  no partition     the table has none for its time: it would fail
+  would run        It has no unexpired record, so the handler would run.
+  duplicate        It was processed, and would be acked without the handler.
+  in flight        Another delivery or a lease holds it. It would be retried.
+  too old          It has no record and is older than the retention. It would
+                   be dead-lettered.
+  from the future  Its time is more than five minutes ahead of the server's
+                   clock. It would be dead-lettered.
+  no partition     No partition covers its time, so the delivery would fail.
 
-It asks as a delivery does: it claims the message in a transaction, and rolls that back. So the answer is exact for this
-moment and for a service whose Config has the same Consumer, Retention and MessageTime: give them as flags. Nothing is
-changed; a delivery of the same message in that moment waits for it, some milliseconds. The role needs the rights of a
-service.
+If a transaction holds the message, the output shows its backend PID. If that
+worker is stuck or gone, release it with SELECT pg_terminate_backend(PID).
 
-Ends with 0 for "would run" and with 1 for any other answer. To have a duplicate run once more see txidem forget --help.
-A list has at most 100,000 ids, and exits with 0 if all would run.` + aboutIDs
+The command claims the message and rolls back, so it needs the same privileges as
+a service. It changes nothing, but can delay a concurrent delivery of the same
+message by a few milliseconds. For an accurate result, pass the consumer,
+retention and message time that the service uses.
+
+Exits with 0 if every message would run, and with 1 otherwise. A list can contain
+up to 100,000 ids. To reprocess a duplicate, see txidem forget --help.` + aboutIDs
 
 func newReplayCheck(a *app) *cobra.Command {
 	var r role
 	c := &cobra.Command{
 		Use:     "replay-check ID",
-		Short:   "What would become of this message if it were delivered now?",
+		Short:   "Show what would happen if a message were delivered now",
 		Long:    aboutReplayCheck,
 		Example: "  txidem replay-check --consumer ledger --retention ledger=30d 0193b0a2-7e1c-7cc3-98c4-dc0c0c07398f",
-		Args:    exactly(1, "the id of the message, or - for a list"),
+		Args:    exactly(1, "one argument (a message id, or - for standard input)"),
 		RunE: func(c *cobra.Command, args []string) error {
 			return a.inspect(c, &r, args, question{ask: (*verdict).replayCheck, yes: wouldRun})
 		},

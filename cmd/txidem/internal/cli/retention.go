@@ -25,8 +25,7 @@ type period struct {
 type retentions map[string]period
 
 func (r *retentions) addFlag(flags *pflag.FlagSet) {
-	flags.Var(r, "retention", "how long the records of a consumer make duplicates, as in its Config: ledger=365d, or "+
-		"ledger=0 for ever (repeatable)")
+	flags.Var(r, "retention", "a consumer's Config.Retention, such as ledger=365d; 0 never expires (repeatable)")
 }
 
 // Set adds consumers that are separated by commas or line breaks, as in CSV.
@@ -38,7 +37,7 @@ func (r *retentions) Set(text string) error {
 	values.TrimLeadingSpace, values.FieldsPerRecord = true, -1
 	lines, err := values.ReadAll()
 	if err != nil || len(lines) == 0 {
-		return fmt.Errorf("%q is not like ledger=365d,email=30d", text)
+		return fmt.Errorf("%q is not a list of consumer=duration pairs, such as ledger=365d,email=30d", text)
 	}
 	for _, pair := range slices.Concat(lines...) {
 		if err := r.add(pair); err != nil {
@@ -51,7 +50,7 @@ func (r *retentions) Set(text string) error {
 func (r *retentions) add(pair string) error {
 	i := strings.LastIndex(pair, "=")
 	if i <= 0 {
-		return fmt.Errorf("%q is not like ledger=365d", pair)
+		return fmt.Errorf("%q is not a consumer=duration pair, such as ledger=365d", pair)
 	}
 	consumer, text := pair[:i], strings.TrimSpace(pair[i+1:])
 	length, err := parse.Duration(text)
@@ -59,7 +58,8 @@ func (r *retentions) add(pair string) error {
 		return err
 	}
 	if earlier, repeated := (*r)[consumer]; repeated && earlier.length != length {
-		return fmt.Errorf("consumer %q has two retentions, %s and %s: keep the one of its Config", consumer, earlier.text, text)
+		return fmt.Errorf("consumer %q has two retentions, %s and %s: pass only the one that matches "+
+			"its Config.Retention", consumer, earlier.text, text)
 	}
 	(*r)[consumer] = period{length: length, text: text}
 	return nil

@@ -21,7 +21,7 @@ const day = 24 * time.Hour
 // would discard records of that consumer that are days old.
 func (r *retentions) checkUnits(losesOld func(consumer string) (bool, error)) error {
 	for _, consumer := range r.consumers() {
-		problem := r.ambiguity(consumer, "which would discard records that are days old")
+		problem := r.ambiguity(consumer, "which would discard records that are more than a day old")
 		if problem == "" {
 			continue
 		}
@@ -83,7 +83,7 @@ func (r *retentions) findAbsent(ctx context.Context, pool *pgxpool.Pool, table *
 	for _, consumer := range r.consumers() {
 		present, err := readValue[bool](ctx, pool, render(consumerQuery, table), consumer)
 		if err != nil {
-			return a, fmt.Errorf("looking for the consumers: %w", err)
+			return a, fmt.Errorf("checking for the consumers' records: %w", err)
 		}
 		if !present {
 			a.consumers = append(a.consumers, consumer)
@@ -96,9 +96,9 @@ func (r *retentions) findAbsent(ctx context.Context, pool *pgxpool.Pool, table *
 }
 
 func (a absence) String() string {
-	text := fmt.Sprintf("%s has no record of %s: is the name right?", a.table, strings.Join(a.consumers, ", "))
+	text := fmt.Sprintf("%s has no records for %s: check the spelling", a.table, strings.Join(a.consumers, ", "))
 	if a.unnamed != nil {
-		text += fmt.Sprintf(" It has records of %q; txidem stats lists all consumers", *a.unnamed)
+		text += fmt.Sprintf(" (it has records for %q; txidem stats lists all consumers)", *a.unnamed)
 	}
 	return text
 }

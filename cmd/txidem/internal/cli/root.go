@@ -36,46 +36,56 @@ func Run(ctx context.Context, args []string) int {
 	return int(codeOf(err))
 }
 
-const aboutTxidem = `txidem looks after the table in which the library txidem records processed messages.
+const aboutTxidem = `Manage the PostgreSQL table in which txidem records processed messages.
 
-From an empty database to records that are kept for a year:
+To create the table and keep records for a year:
 
-  export TXIDEM_DSN=postgres://owner@localhost/shop TXIDEM_RETENTION=ledger=365d,email=365d
+  export TXIDEM_DSN=postgres://owner@localhost/shop
+  export TXIDEM_RETENTION=ledger=365d,email=365d
   txidem migrate up
-  txidem sweep          # once an hour, as a cron job, or Guard.RunSweeper in a service
+  txidem sweep      # hourly, unless a service runs Guard.RunSweeper
 
-or, for many millions of messages a day, each of which has a time, in partitions:
+For many millions of messages a day, create a partitioned table instead. Every
+message then needs a timestamp.
 
   export TXIDEM_PARTITION_BY=week
   txidem migrate up
-  txidem maintain       # now, before the first message, and then once an hour
+  txidem maintain   # before the first message, then hourly
 
-The retention is that of the Config of each service. To have a message run once more see txidem forget --help.
+Each retention must match that consumer's Config.Retention.
 
-The database is that of --dsn, or else of TXIDEM_DSN, DATABASE_URL, or PGHOST, PGUSER, PGPASSWORD and the like, as for psql.
-A password is better in the environment than in --dsn, which others on the machine can read; it is never printed. These flags
-can be set in the environment too: TXIDEM_SCHEMA, TXIDEM_TABLE, TXIDEM_PARTITION_BY, TXIDEM_RETENTION, TXIDEM_CONSUMER.
+Environment:
+  Without --dsn, txidem connects using TXIDEM_DSN, DATABASE_URL or psql's PG*
+  variables, in that order. Put the password in the environment, because other
+  local users can see command-line arguments. txidem never prints it.
 
-Durations take the units ms, s, min, h, d, w, mo (31 days) and y (365 days), as in 90d or 1y6mo; m means minutes. Times are
-in RFC 3339 or as psql prints them, with a time zone: 2026-01-31T12:00:00Z, "2026-01-31 12:00:00.123+01".
+  TXIDEM_SCHEMA, TXIDEM_TABLE, TXIDEM_PARTITION_BY, TXIDEM_RETENTION and
+  TXIDEM_CONSUMER set the defaults of the corresponding flags.
 
-It ends with
-  0    done, or the answer is yes
-  1    the answer is no
-  2    the call is wrong, and no record was changed
-  3    a statement failed, or something else
-  4    no connection to the database, or it broke
-  5    the table or the consumer is not there, or the table or the message is another one than was said
-  6    somebody is at work on the same: try again
-  130  interrupted; what was done by then is done
+Durations and times:
+  Durations use the units ms, s, min, h, d, w, mo (31 days) and y (365 days), as
+  in 90d or 1y6mo. The unit m means minutes. Times use RFC 3339 or psql's format
+  and need a time zone: 2026-01-31T12:00:00Z, "2026-01-31 12:00:00.123+01".
 
-Answers are on the standard output, errors, warnings and summaries on the standard error, one line each.`
+Output:
+  Results go to standard output. Errors, warnings and summaries go to standard
+  error, one per line.
+
+Exit codes:
+  0    success
+  1    negative result, such as "not seen"; see the command's help
+  2    invalid usage; no record was changed
+  3    a statement failed, or another error occurred
+  4    the database is unavailable, or the connection was lost
+  5    table or consumer not found, or wrong table layout or message time
+  6    locked or changed by another process; try again later
+  130  interrupted; work that was already committed is kept`
 
 func newRoot() *cobra.Command {
 	a := &app{}
 	root := &cobra.Command{
 		Use:               "txidem",
-		Short:             "Look after the records of processed messages",
+		Short:             "Manage the records of processed messages",
 		Long:              aboutTxidem,
 		Version:           version(),
 		SilenceErrors:     true,
@@ -86,7 +96,7 @@ func newRoot() *cobra.Command {
 	root.CompletionOptions.SetDefaultShellCompDirective(cobra.ShellCompDirectiveNoFileComp) // ids and the like are no files
 	group(root)
 	a.addFlags(root.PersistentFlags())
-	root.PersistentFlags().BoolVar(&a.json, "json", false, "print JSON")
+	root.PersistentFlags().BoolVar(&a.json, "json", false, "print the result as JSON")
 	for _, command := range commands {
 		root.AddCommand(command(a))
 	}
@@ -105,8 +115,8 @@ func version() string {
 func wrongFlag(c *cobra.Command, err error) error {
 	var unknown *pflag.NotExistError
 	if errors.As(err, &unknown) && unknown.GetSpecifiedShortnames() != "" {
-		return usage("there is no flag -%s: flags begin with two dashes, and -- goes before an id that begins with a dash: see "+
-			"%s --help", unknown.GetSpecifiedName(), c.CommandPath())
+		return usage("unknown flag -%s: use two dashes for flags, or put -- before an id that starts with "+
+			"a dash; see %s --help", unknown.GetSpecifiedName(), c.CommandPath())
 	}
 	return usage("%w: see %s --help", err, c.CommandPath())
 }

@@ -9,22 +9,25 @@ import (
 	"github.com/txidem/txidem-go/txidem"
 )
 
-const aboutSeen = `Says whether a consumer has processed a message, and shows its record. It only reads.
+const aboutSeen = `Show whether a consumer has processed a message, and print its record. The
+command is read-only. Without --retention, it assumes that records do not expire,
+unless they store their own expiry as in a BabelQueue table.
 
-A copy that is being processed at this moment is invisible here, since its transaction has not committed: txidem replay-check
-finds that out too.
+The result is "seen" or "not seen", or the reason why a delivery would be
+rejected, such as "too old" (see txidem replay-check --help). A delivery that has
+not committed yet is "not seen"; use txidem replay-check to detect it.
 
-Ends with 0 when the message was processed and with 1 when it was not. Without --retention records are taken to be kept for
-ever, as by a Config without Retention. A list has at most 100,000 ids, and exits with 0 if all were processed.` + aboutIDs
+Exits with 0 if every message was processed, and with 1 otherwise. A list can
+contain up to 100,000 ids.` + aboutIDs
 
 func newSeen(a *app) *cobra.Command {
 	var r role
 	c := &cobra.Command{
 		Use:     "seen ID",
-		Short:   "Was this message processed?",
+		Short:   "Show whether a message has been processed",
 		Long:    aboutSeen,
 		Example: "  txidem seen --consumer ledger --retention ledger=365d 0193b0a2-7e1c-7cc3-98c4-dc0c0c07398f",
-		Args:    exactly(1, "the id of the message, or - for a list"),
+		Args:    exactly(1, "one argument (a message id, or - for standard input)"),
 		RunE: func(c *cobra.Command, args []string) error {
 			return a.inspect(c, &r, args, question{ask: (*verdict).look, yes: seen})
 		},
@@ -47,9 +50,9 @@ func (v *verdict) look(ctx context.Context, pool *pgxpool.Pool, guard *txidem.Gu
 			return err
 		}
 	case there:
-		v.Verdict, v.Meaning = seen, "it was processed"
+		v.Verdict, v.Meaning = seen, "the message was processed"
 	default:
-		v.Verdict, v.Meaning = notSeen, "it was not processed, or its record has expired, or a copy is being processed right now"
+		v.Verdict, v.Meaning = notSeen, "the message was never processed, its record has expired, or a delivery has not committed yet"
 	}
 	return v.recorded(ctx, pool, config)
 }

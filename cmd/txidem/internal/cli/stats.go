@@ -18,28 +18,32 @@ import (
 	"github.com/txidem/txidem-go/txidem"
 )
 
-const aboutStats = `Shows the records of each consumer by age, the size of the table, how much of it is in use, and the
-server processes whose transactions have claimed messages or wait to.
+const aboutStats = `Show the size of the table, each consumer's records by age, and the transactions
+that hold or wait for a claim.
 
-With --retention it also says how many records have expired and are still there: if that grows, nobody sweeps. CLAIMS/MIN is
-the mean of the last ten minutes. HELD are messages that somebody has leased, or left behind.
+  CLAIMS/MIN   messages processed per minute, averaged over the last ten minutes
+  HELD         messages that are leased, or were claimed and then abandoned
+  EXPIRED      records that a sweep would delete, given --retention; if this
+               keeps growing, check that sweep or maintain is running
+  in use       share of the space that live records need, estimated from ANALYZE
+               statistics; about two thirds is normal for an index of random ids
 
-Counting reads the whole table. --sample 1 reads a hundredth of its pages, and the figures are estimates then. What is "in
-use" is estimated from the statistics of ANALYZE; an index whose ids are random is in use by about two thirds.`
+Counting scans the whole table. For a faster estimate, use --sample 1 to read 1%
+of its pages.`
 
 func newStats(a *app) *cobra.Command {
 	var retention retentions
 	var sample float64
 	c := &cobra.Command{
 		Use:     "stats",
-		Short:   "What is in the table, how large it is, and who is at work",
+		Short:   "Show record counts, table size and active transactions",
 		Long:    aboutStats,
 		Example: "  txidem stats --retention ledger=365d --retention email=30d",
-		Args:    exactly(0, "no argument"),
+		Args:    exactly(0, "no arguments"),
 		RunE:    func(c *cobra.Command, _ []string) error { return a.stats(c, retention, sample) },
 	}
 	retention.addFlag(c.Flags())
-	c.Flags().Float64Var(&sample, "sample", 100, "how much of the table to read, in percent")
+	c.Flags().Float64Var(&sample, "sample", 100, "`percentage` of the table to read")
 	return c
 }
 
@@ -87,17 +91,17 @@ type statsAnswer struct {
 
 func (a *app) stats(c *cobra.Command, retention retentions, sample float64) error {
 	if math.IsNaN(sample) || sample <= 0 || sample > 100 {
-		return usage("--sample is %g: it must be more than 0 and at most 100", sample)
+		return usage("--sample must be greater than 0 and at most 100, not %g", sample)
 	}
 	ctx := c.Context()
 	return a.onTable(ctx, func(pool *pgxpool.Pool, config *txidem.Config) error {
 		s := &statsAnswer{Table: qualified(config), Sample: sample}
 		var err error
 		if s.AtWork, err = atWork(ctx, pool, config); err != nil {
-			return fmt.Errorf("looking who is at work: %w", err)
+			return fmt.Errorf("listing active transactions: %w", err)
 		}
 		if s.Size, err = sizeOf(ctx, pool, config); err != nil {
-			return fmt.Errorf("asking for the size: %w", err)
+			return fmt.Errorf("reading the table size: %w", err)
 		}
 		if s.Consumers, err = consumersOf(ctx, pool, config, retention, sample); err != nil {
 			return err
@@ -173,7 +177,7 @@ func (s *statsAnswer) text(w *printer) {
 	w.table(rows)
 	if len(s.AtWork) > 0 {
 		w.linef("")
-		w.linef("at work now:")
+		w.linef("active transactions:")
 		printWork(w, s.AtWork)
 	}
 }
@@ -183,7 +187,7 @@ func inUse(needs *uint64, has uint64) string {
 	if needs == nil || *needs == 0 || has == 0 {
 		return ""
 	}
-	return fmt.Sprintf(" (%d %% in use)", min(100, 100**needs/has))
+	return fmt.Sprintf(" (%d%% in use)", min(100, 100**needs/has))
 }
 
 func moment(t *time.Time) string {

@@ -17,33 +17,40 @@ import (
 	"github.com/txidem/txidem-go/txidem"
 )
 
-const aboutSweep = `Removes the expired records of the consumers that --retention names: those processed longer ago than
-that, and five minutes. Records of other consumers, and messages that somebody works on, stay. The retention has to be that
-of the service: a shorter one removes records that still make duplicates, and their messages would run again.
+const aboutSweep = `Delete the expired records of the consumers listed in --retention, and print each
+consumer's cutoff time. A record is deleted once it is older than the retention
+plus a margin of about five minutes. Messages in progress are not affected.
 
-It goes by steps of about 50 ms, beside deliveries, and can be interrupted at any time. Run it once an hour, as a cron job,
-where no service runs Guard.RunSweeper. A table in partitions has txidem maintain instead. The records of a table of
-BabelQueue say themselves when they expire, so that --retention is not used.
+Each retention must match the service's Config.Retention. A shorter one deletes
+records that are still needed, so redelivered messages can be processed twice.
+A BabelQueue table stores an expiry in each record and ignores --retention.
 
-It prints each consumer's cutoff. It exits with 2 and removes nothing if a consumer has two different retentions, or if a
-retention such as 12m (minutes) would remove records that are more than a day old: write 12mo or 12min.
+Run the command hourly, unless a service runs Guard.RunSweeper. It works in
+transactions of about 50 ms while consumers keep running, and is safe to
+interrupt. For a partitioned table, use txidem maintain instead.
 
-It warns about a consumer without records. It exits with 5 if no consumer to sweep has records while an unnamed one does,
-which suggests a misspelling, and with 6 if another sweep of a consumer is in progress.`
+It warns about a consumer that has no records, and exits with:
+
+  2   if a consumer has two different retentions, or an ambiguous retention such
+      as 12m (minutes) would delete records that are more than a day old: write
+      12mo or 12min. Nothing is deleted.
+  5   if none of the consumers to sweep has records but an unlisted one does,
+      which suggests a misspelled name
+  6   if another sweep of the same consumer is in progress`
 
 func newSweep(a *app) *cobra.Command {
 	var retention retentions
 	var dryRun bool
 	c := &cobra.Command{
 		Use:     "sweep",
-		Short:   "Remove expired records",
+		Short:   "Delete expired records",
 		Long:    aboutSweep,
 		Example: "  txidem sweep --retention ledger=365d --retention email=30d",
-		Args:    exactly(0, "no argument"),
+		Args:    exactly(0, "no arguments"),
 		RunE:    func(c *cobra.Command, _ []string) error { return a.sweep(c, retention, dryRun) },
 	}
 	retention.addFlag(c.Flags())
-	c.Flags().BoolVar(&dryRun, "dry-run", false, "validate and count only, which reads the whole table")
+	c.Flags().BoolVar(&dryRun, "dry-run", false, "count expired records without deleting them (scans the whole table)")
 	return c
 }
 
@@ -68,7 +75,7 @@ func (s *sweepAnswer) text(w *printer) {
 		records := english.Plural(int(one.Removed), "record", "")
 		switch {
 		case one.Busy:
-			w.linef("%s: another one is at work, %s removed", consumer, records)
+			w.linef("%s: locked by another process, %s removed", consumer, records)
 		case s.DryRun:
 			w.linef("%s: %s would be removed", consumer, records)
 		default:
@@ -107,7 +114,7 @@ type plannedSweep struct {
 func planSweep(c *cobra.Command, pool *pgxpool.Pool, table *txidem.Config, given retentions) ([]plannedSweep, error) {
 	r := given.expiring(table)
 	if len(r) == 0 {
-		return nil, usage("--retention has to name a consumer whose records expire, like ledger=365d")
+		return nil, usage("--retention must include a consumer whose records expire, such as ledger=365d")
 	}
 	absent, err := r.findAbsent(c.Context(), pool, table, given)
 	switch {
@@ -153,7 +160,7 @@ func warnHorizon(c *cobra.Command, pool *pgxpool.Pool, table *txidem.Config) err
 	}
 	if closed {
 		notef(c, "warning: this role cannot advance %s, so a swept message can run again on an instance with a longer retention: "+
-			"txidem doctor prints the fix", horizon)
+			"run txidem doctor for the fix", horizon)
 	}
 	return nil
 }
@@ -173,7 +180,7 @@ func (s *sweepAnswer) sweep(ctx context.Context, a *app, plan []plannedSweep) er
 		busy = busy || result.Busy
 	}
 	if busy {
-		return fail(Busy, "another sweep is at work: leave it to that, or try again")
+		return fail(Busy, "another sweep is in progress: let it finish, or try again later")
 	}
 	return nil
 }

@@ -26,7 +26,7 @@ func (v *verdict) recorded(ctx context.Context, pool *pgxpool.Pool, c *txidem.Co
 		return err
 	}
 	if other := otherTime(c, v.ID, v.Record); other != "" && v.isNew() {
-		v.Meaning += "; but the same id has a record with the time " + other + ": if that is the message, --made has to say so"
+		v.Meaning += "; however, this id has a record with the message time " + other + " (pass it with --made to check that message)"
 	}
 	return nil
 }
@@ -56,12 +56,13 @@ const (
 )
 
 var meanings = map[string]string{
-	wouldRun:    "there is no live record of it, so that a delivery now would call the handler",
-	duplicate:   "it was processed, so that a delivery now would be acked without calling the handler",
-	inFlight:    "a delivery now would wait, and then be redelivered",
-	tooOld:      "it is older than the retention and has no record: a delivery now would be parked, it may have run before",
-	fromFuture:  "its time is more than five minutes ahead of the server's clock: a delivery now would be parked",
-	noPartition: "the table has no partition for its time: a delivery now would fail; see txidem maintain",
+	wouldRun:  "the message has no unexpired record, so a delivery would run the handler",
+	duplicate: "the message was processed, so a delivery would be acked without running the handler",
+	inFlight:  "a new delivery would be retried later",
+	tooOld: "the message has no record and is older than the retention, so it may have been processed: a delivery " +
+		"would be dead-lettered",
+	fromFuture:  "the message time is more than five minutes ahead of the server's clock, so a delivery would be dead-lettered",
+	noPartition: "no partition covers the message time, so a delivery would fail: see txidem maintain --help",
 }
 
 // refusals are the errors that are an answer.

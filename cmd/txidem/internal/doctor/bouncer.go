@@ -46,7 +46,7 @@ func (e *examination) poolerTimeouts(b bouncer) {
 		seconds, _ := strconv.ParseFloat(b.settings[name], 64)
 		limit := time.Duration(seconds * float64(time.Second))
 		if limit > 0 && limit <= e.HandlerTime {
-			e.tooShort("pgbouncer_"+name, limit, cure{text: ". Raise " + name + " in pgbouncer.ini, and have PgBouncer RELOAD"})
+			e.tooShort("pgbouncer_"+name, limit, cure{text: ". Raise " + name + " in pgbouncer.ini and reload PgBouncer"})
 		}
 	}
 }

@@ -29,9 +29,9 @@ func (e *examination) clock(ctx context.Context) error {
 	if skew < skewToTell {
 		return nil
 	}
-	f := Finding{Severity: Advice, Name: "clock", about: how, Text: fmt.Sprintf("the clock of this machine is %s %s that "+
-		"of the server: where it makes messages that carry their time, a copy is taken for younger or older than it is, "+
-		"and from %s ahead they are refused. Have both machines set by NTP: timedatectl set-ntp true",
+	f := Finding{Severity: Advice, Name: "clock", about: how, Text: fmt.Sprintf("this machine's clock is %s %s the server's: "+
+		"messages timestamped here appear newer or older than they are, and are rejected if they are more than %s ahead. "+
+		"Enable NTP on both machines, for example with timedatectl set-ntp true",
 		skew.Round(time.Second), how, skewToRefuse)}
 	if ahead >= skewToRefuse {
 		f.Severity = Broken

@@ -59,11 +59,12 @@ const maintainCommand = "txidem maintain"
 // addMaintain adds a finding about missing partitions, with the complete command that creates them.
 func (e *examination) addMaintain(ctx context.Context, f Finding) error {
 	interval, first, err := e.partitionBy(ctx)
-	f.Text = strings.ReplaceAll(f.Text, "or "+maintainCommand, "or the command below as the table's owner"+e.Commands.Note)
-	text := ". The command drops nothing, because one of its retentions is 0"
+	f.Text = strings.ReplaceAll(f.Text, maintainCommand, "the command below")
+	text := ". Run the command as the table's owner" + e.Commands.Note +
+		". It drops nothing, because one of its retentions is 0"
 	args := []string{"maintain", "--retention", e.Commands.KeepAll}
 	if first {
-		text += ". The first run fixes the interval and the oldest partition permanently"
+		text += ". The first run permanently sets the interval and the oldest partition"
 		if assumed := e.assumptions(interval); len(assumed) > 0 {
 			f.Assumed = strings.Join(assumed, " and ") + ". Correct the command, then remove --dry-run"
 			args = append(args, "--dry-run")
@@ -79,7 +80,7 @@ func (e *examination) assumptions(interval string) (assumed []string) {
 		assumed = append(assumed, "--partition-by "+interval+" (use the services' interval: day, week or month)")
 	}
 	if len(e.Retention) == 0 {
-		assumed = append(assumed, "no message older than 14 days (add each consumer's --retention, like ledger=365d)")
+		assumed = append(assumed, "no message older than 14 days (add each consumer's --retention, such as ledger=365d)")
 	}
 	return assumed
 }

@@ -1,4 +1,4 @@
-// Package doctor examines a server for all that breaks the promise of txidem there, or will.
+// Package doctor checks a server for problems that can break the exactly-once guarantee.
 package doctor
 
 import (
@@ -87,18 +87,18 @@ var checks = []struct {
 	doing string
 	run   func(*examination, context.Context) error
 }{
-	{"look at the schema", (*examination).schema},
-	{"look for locks", (*examination).locked},
-	{"look at the retention", (*examination).retention},
-	{"look at table and session", (*examination).guard},
-	{"look for missing migrations", (*examination).steps},
-	{"look at the horizon", (*examination).horizon},
-	{"look at the grants", (*examination).exposed},
-	{"look at the settings of other roles", (*examination).elsewhere},
-	{"look at the timeouts", (*examination).timeouts},
-	{"look at the standbys", (*examination).standbys},
-	{"look at the clock", (*examination).clock},
-	{"look at the vacuum", (*examination).vacuum},
+	{"checking schema privileges", (*examination).schema},
+	{"checking for locks", (*examination).locked},
+	{"checking retentions", (*examination).retention},
+	{"checking the table and session", (*examination).guard},
+	{"checking for pending migrations", (*examination).steps},
+	{"checking the horizon table", (*examination).horizon},
+	{"checking grants", (*examination).exposed},
+	{"checking other roles' settings", (*examination).elsewhere},
+	{"checking timeouts", (*examination).timeouts},
+	{"checking replication", (*examination).standbys},
+	{"checking clock skew", (*examination).clock},
+	{"checking autovacuum", (*examination).vacuum},
 }
 
 // maxConns are for one look at a time, and those of hold.
@@ -125,7 +125,7 @@ func Examine(ctx context.Context, services *pgxpool.Config, o Options) ([]Findin
 
 func (e *examination) run(ctx context.Context) error {
 	if err := e.pooler(ctx); err != nil {
-		return fmt.Errorf("look at the pooler: %w", err)
+		return fmt.Errorf("checking the connection pooler: %w", err)
 	}
 	config, err := e.Table(ctx, e.pool)
 	if err != nil {

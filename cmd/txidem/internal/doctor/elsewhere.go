@@ -51,11 +51,11 @@ func (e *examination) elsewhere(ctx context.Context) error {
 // finding returns what it means, and what ends it. A superuser may be there for bulk loads and the like.
 func (p place) finding() (Finding, cure) {
 	who, source := p.who()
-	f := Finding{Severity: Broken, Name: "synchronous_commit", Text: "synchronous_commit is off for " + who + ": a crash of " +
-		"the server can lose messages that are acknowledged there"}
+	f := Finding{Severity: Broken, Name: "synchronous_commit", Text: "synchronous_commit is off for " + who + ": a server " +
+		"crash can lose messages that those sessions have acknowledged"}
 	if p.super {
 		f.Severity = Advice
-		f.Text += ". That role is a superuser: leave it as it is if no service connects by it"
+		f.Text += ". The role is a superuser; ignore this finding if no service connects with it"
 	}
 	return f, correct("synchronous_commit", "on", source, p.role, p.database)
 }

@@ -56,9 +56,9 @@ func (e *examination) exposed(ctx context.Context) error {
 		if more := len(x.Tables) - 1; more > 0 {
 			tables += fmt.Sprintf(" (and %d more)", more)
 		}
-		e.add(Finding{Severity: Advice, Name: "exposed", about: x.Grantee, Text: fmt.Sprintf("table %s is exposed to %s: a role "+
-			"that can write txidem's tables can make messages or migrations run twice or be skipped, and one that can read "+
-			"records sees stored results. Revoke the privileges, unless a service depends on them", tables, x.Grantee)}, x.revoke())
+		e.add(Finding{Severity: Advice, Name: "exposed", about: x.Grantee, Text: fmt.Sprintf("table %s is exposed to %s: write "+
+			"access can cause messages or migrations to be skipped or run twice, and read access reveals stored results. "+
+			"Revoke the privileges, unless a service needs them", tables, x.Grantee)}, x.revoke())
 	}
 	return err
 }

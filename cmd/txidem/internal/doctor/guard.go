@@ -23,8 +23,8 @@ func (e *examination) retention(context.Context) error {
 		_, err := txidem.New(e.pool, &c)
 		var refused *txidem.ConfigError
 		if errors.As(err, &refused) && refused.Field == "Retention" {
-			e.broken("retention", "the retention of "+consumer+" "+refused.Problem+": a copy that comes after it runs "+
-				"again: set a longer Config.Retention", cure{})
+			e.broken("retention", "the retention of "+consumer+" "+refused.Problem+". A duplicate that arrives after its "+
+				"record has expired can be processed again. Increase Config.Retention", cure{})
 			continue
 		}
 		if err != nil {
@@ -91,7 +91,7 @@ func (e *examination) problem(ctx context.Context, p *txidem.CheckError) error {
 	if p.Name == "partitions" && strings.Contains(p.Problem, maintainCommand) {
 		return e.addMaintain(ctx, f)
 	}
-	if text, drop, found := strings.Cut(p.Problem, ": drop it by "); found {
+	if text, drop, found := strings.Cut(strings.Replace(p.Problem, ": drop it by ", ": drop it with ", 1), ": drop it with "); found {
 		f.Text = text
 		e.add(f, cure{text: ": drop it", statements: []string{drop + ";"}})
 		return nil

@@ -14,7 +14,7 @@ import (
 )
 
 // withoutHorizon is the consequence of a horizon table that is missing or inaccessible.
-const withoutHorizon = "a message whose record was swept runs again on an instance with a longer Retention"
+const withoutHorizon = "a message whose record was swept can run again on an instance with a longer retention"
 
 // horizonTable returns the quoted name of the table that records how far sweeps have gone.
 func (e *examination) horizonTable() string {
@@ -48,7 +48,7 @@ func (e *examination) horizon(ctx context.Context) error {
 			table, withoutHorizon), typing(fmt.Sprintf("GRANT SELECT, INSERT, UPDATE ON %s TO %s;", table, role)))
 	}
 	if rowSecurity {
-		e.advise("horizon_privileges", fmt.Sprintf("row security applies to this role on %s: messages are processed, but %s",
+		e.advise("horizon_privileges", fmt.Sprintf("row-level security applies to this role on %s: messages are processed, but %s",
 			table, withoutHorizon), typing(fmt.Sprintf("ALTER TABLE %s DISABLE ROW LEVEL SECURITY;", table)))
 	}
 	return nil
@@ -64,9 +64,9 @@ func (e *examination) sweptEarly(ctx context.Context) error {
 			return err
 		}
 		if early {
-			e.advise("horizon", fmt.Sprintf("records of %q were swept before its retention had passed: messages of that age are "+
-				"rejected if their time is known, and run again otherwise. Unless the retention was raised recently, find the "+
-				"instance or cron job with the shorter one", consumer), cure{})
+			e.advise("horizon", fmt.Sprintf("records of consumer %q were swept before their retention ended: redeliveries of "+
+				"those messages are rejected if their time is known, and processed again otherwise. Unless you recently "+
+				"increased the retention, find the instance or cron job that uses a shorter one", consumer), cure{})
 		}
 	}
 	return nil

@@ -38,8 +38,8 @@ func (e *examination) locked(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	e.broken("locked", "claims wait for a lock of the table, which is with "+who+": messages are in flight until that ends. If "+
-		"it is not to go on, end it", typing(fmt.Sprintf("SELECT pg_terminate_backend(%d);", process)))
+	e.broken("locked", "deliveries are blocked by a table lock "+
+		"held or requested by "+who+". Wait for it to finish, or terminate it", typing(fmt.Sprintf("SELECT pg_terminate_backend(%d);", process)))
 	if e.layout.Expiry == layout.ByPartition {
 		return errFinal // a look at the partitions would wait too
 	}

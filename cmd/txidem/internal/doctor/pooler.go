@@ -29,8 +29,8 @@ func (e *examination) pooler(ctx context.Context) error {
 	})
 	var refused *pgconn.PgError
 	if errors.As(err, &refused) && strings.Contains(refused.Message, noTransactions) {
-		e.broken("pool_mode", e.askBouncer(ctx).name()+" refuses transactions, so that no message can be processed: set "+
-			"pool_mode = transaction there", cure{})
+		e.broken("pool_mode", e.askBouncer(ctx).name()+" is in statement pooling mode and rejects transactions, so no message "+
+			"can be processed. Set pool_mode = transaction", cure{})
 		return errFinal
 	}
 	if err != nil || process == strconv.Itoa(int(conn.Conn().PgConn().PID())) {
@@ -39,9 +39,9 @@ func (e *examination) pooler(ctx context.Context) error {
 	b := e.askBouncer(ctx)
 	lost, err := e.losesStatements(ctx, conn.Conn().PgConn())
 	if lost && e.mode == pgx.QueryExecModeCacheStatement {
-		e.broken("exec_mode", b.name()+" gives each transaction another connection to the server, where what pgx has "+
-			"prepared is missing: messages fail with SQLSTATE 26000 or 42P05. Add default_query_exec_mode=exec to the "+
-			"connection string of the services; or set max_prepared_statements = 200 in PgBouncer, from version 1.21 on", cure{})
+		e.broken("exec_mode", b.name()+" does not preserve prepared statements between transactions, so deliveries fail with "+
+			"SQLSTATE 26000 or 42P05. Add default_query_exec_mode=exec to the services' connection string, or set "+
+			"max_prepared_statements = 200 in PgBouncer 1.21 or later", cure{})
 	}
 	e.poolerTimeouts(b)
 	return err

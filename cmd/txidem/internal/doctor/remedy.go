@@ -24,11 +24,11 @@ var right = map[string]string{
 
 // repairs are the statements that put a table right, by the name of what is wrong with it.
 var repairs = map[string][]string{
-	"unlogged":     {`ALTER TABLE {table} SET LOGGED; -- which writes it anew, and stops claims meanwhile`},
+	"unlogged":     {`ALTER TABLE {table} SET LOGGED; -- blocks deliveries while it rewrites the table`},
 	"row_security": {`ALTER TABLE {table} DISABLE ROW LEVEL SECURITY; -- or ALTER ROLE {role} BYPASSRLS;`},
-	"key":          {`CREATE UNIQUE INDEX CONCURRENTLY ON {table} ({key}); -- fails if there are duplicates by now`},
+	"key":          {`CREATE UNIQUE INDEX CONCURRENTLY ON {table} ({key}); -- fails if the table already contains duplicates`},
 	"collation": {`ALTER TABLE {table} ALTER message_id TYPE text COLLATE "C", ALTER consumer TYPE text COLLATE "C"; ` +
-		`-- which builds the index anew, and stops claims meanwhile`},
+		`-- blocks deliveries while it rebuilds the index`},
 	"privileges":         {`GRANT USAGE ON SCHEMA {schema} TO {role};`, `GRANT {rights} ON {table} TO {role};`},
 	"standby_hidden":     {`GRANT pg_read_all_stats TO {role};`},
 	"further_privileges": {`GRANT UPDATE, DELETE ON {table} TO {role};`},
@@ -85,7 +85,7 @@ func (e *examination) cure(ctx context.Context, name string) (cure, error) {
 }
 
 // unloggedQuery returns what makes the partitions of the table $2 in schema $1 logged, which each has to be told.
-const unloggedQuery = `SELECT format('ALTER TABLE %I.%I SET LOGGED; -- which writes it anew, and stops claims meanwhile',
+const unloggedQuery = `SELECT format('ALTER TABLE %I.%I SET LOGGED; -- blocks deliveries while it rewrites the table',
   n.nspname, c.relname)
 FROM pg_catalog.pg_class AS root JOIN pg_catalog.pg_namespace AS home ON home.oid = root.relnamespace,
   pg_partition_tree(root.oid) AS part JOIN pg_catalog.pg_class AS c ON c.oid = part.relid
@@ -118,13 +118,14 @@ func (e *examination) repair(statements []string, role string) cure {
 
 // correct returns what changes a setting at the level that source says, as pg_settings does, for a role and a database.
 func correct(setting, value, source, role, database string) cure {
-	set := fmt.Sprintf("SET %s = %s; -- for new connections: restart the services then", setting, value)
+	set := fmt.Sprintf("SET %s = %s; -- applies to new connections, so restart the services", setting, value)
 	switch source {
 	case "client":
-		return cure{text: fmt.Sprintf(". It is in the connection string, PGOPTIONS or the pool's RuntimeParams: make it %s=%s",
+		return cure{text: fmt.Sprintf(". The value is set in the connection string, PGOPTIONS or the pool's "+
+			"RuntimeParams: change it to %s=%s",
 			setting, strings.Trim(value, "'"))}
 	case "command line":
-		return cure{text: fmt.Sprintf(". It is in the server's command line: start it with -c %s=%s", setting, value)}
+		return cure{text: fmt.Sprintf(". The value is set on the server's command line: restart it with -c %s=%s", setting, value)}
 	case "user":
 		return typing("ALTER ROLE " + role + " " + set)
 	case "database user":

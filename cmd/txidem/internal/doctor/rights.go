@@ -20,9 +20,8 @@ func (e *examination) rights(ctx context.Context) error {
 		return err
 	}
 	c, err := e.cure(ctx, "further_privileges")
-	e.advise("further_privileges", "the role lacks UPDATE or DELETE on the table: messages are processed without, but the "+
-		"sweeper, leases and results need both, and Forget, Replay and WithSavepoints DELETE. If a service uses one of these, "+
-		"grant them", c)
+	e.advise("further_privileges", "the role lacks UPDATE or DELETE on the table. Sweeps, leases and stored results need both; "+
+		"Forget, Replay and WithSavepoints need DELETE. Grant them if a service uses any of these features", c)
 	return err
 }
 

@@ -43,13 +43,14 @@ func (e *examination) standbys(ctx context.Context) error {
 	}
 	switch {
 	case r.names == "" && r.async > 0:
-		e.advise("standby_async", "no COMMIT waits for a standby: a failover loses the messages that were acknowledged "+
-			"last, effect and record together, and the broker does not send them again. If a standby is to take over, "+
-			"have COMMIT wait for one, which it then also does while none is there",
+		e.advise("standby_async", "replication is asynchronous: a failover can lose the effects and records of recently "+
+			"acknowledged messages, and the broker will not redeliver them. If you fail over to a standby, enable synchronous "+
+			"replication. Commits will then block whenever no standby is connected",
 			typing("ALTER SYSTEM SET synchronous_standby_names = 'ANY 1 (*)';", reload))
 	case r.waits() && r.waitedFor < r.needed:
-		e.broken("standby_missing", fmt.Sprintf("COMMIT waits for %d of the standbys %q, and %d are connected: no message "+
-			"gets done. Start the standby; or go on without it, and lose messages if this server is lost",
+		e.broken("standby_missing", fmt.Sprintf("too few synchronous standbys (%d required from %q, %d connected): commits are "+
+			"blocked, so no delivery can complete. Start the standby, or disable synchronous replication and accept that "+
+			"losing this server can lose messages",
 			r.needed, r.names, r.waitedFor),
 			typing("ALTER SYSTEM SET synchronous_standby_names = '';", reload))
 	}
@@ -62,7 +63,7 @@ func (e *examination) commitSkipsStandby(ctx context.Context, r replication) err
 		return nil
 	}
 	f := Finding{Severity: Broken, Name: "synchronous_commit", Text: "synchronous_standby_names is set, but synchronous_commit is " +
-		r.commit + ": acks do not wait for the standby, so a failover loses acknowledged messages"}
+		r.commit + ": acks do not wait for the standby, so a failover can lose acknowledged messages"}
 	if r.hidden > 0 {
 		f.Severity = Advice // this role cannot see whether any receiver is a standby that could take over
 	}
@@ -75,7 +76,7 @@ func (e *examination) commitSkipsStandby(ctx context.Context, r replication) err
 func (e *examination) statisticsHidden(ctx context.Context, r replication) error {
 	var missed []string
 	if r.hidden > 0 {
-		missed = append(missed, "doctor cannot see what the server replicates to, and whether COMMIT waits for it")
+		missed = append(missed, "doctor cannot tell which standbys are connected or whether they are synchronous")
 	}
 	if r.waits() && !r.seesAll {
 		missed = append(missed, "database/sql drivers other than pgx cannot detect a replication wait that an administrator "+

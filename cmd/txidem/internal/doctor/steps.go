@@ -31,8 +31,8 @@ func (e *examination) steps(ctx context.Context) error {
 	case err != nil:
 		return err
 	case columns != "" && e.layout.Supports(layout.Leases):
-		return e.addMigration(ctx, versioned, 1, fmt.Sprintf("table %s lacks the columns %s: messages are processed without, but "+
-			"leases, fingerprints and results fail", e.table(), columns))
+		return e.addMigration(ctx, versioned, 1, fmt.Sprintf("table %s lacks the columns %s: messages are processed, but "+
+			"leases, fingerprints and stored results fail", e.table(), columns))
 	case !horizon && e.layout.Supports(layout.Horizon):
 		return e.addMigration(ctx, versioned, 3, fmt.Sprintf("table %s does not exist: messages are processed, but %s",
 			e.horizonTable(), withoutHorizon))
@@ -44,9 +44,10 @@ func (e *examination) steps(ctx context.Context) error {
 // addMigration adds a finding about the steps after a version. Without a version table, migrate up would try to create the
 // record table again, so the command prints the SQL instead.
 func (e *examination) addMigration(ctx context.Context, versioned bool, after int, problem string) error {
-	text, args := ". Apply the missing steps as the table's owner"+e.Commands.Note, []string{"migrate", "up"}
+	text, args := ". Apply the pending migrations as the table's owner"+e.Commands.Note, []string{"migrate", "up"}
 	if !versioned {
-		text = ". Print the missing steps, and apply them with the tool that created the table; --first is the next free file number"
+		text = ". Print the pending migrations and apply them with the tool that created the table. Set --first to the " +
+			"next unused file number"
 		args = []string{"migrate", "print", "--after", strconv.Itoa(after), "--first", strconv.Itoa(after + 1)}
 	}
 	args = append(args, e.Commands.MigrateFlags(e.layout)...)

@@ -15,10 +15,10 @@ type timeout struct {
 }
 
 var (
-	ofTransactions = timeout{Broken, "a message whose transaction takes longer fails at every delivery"}
-	ofIdleness     = timeout{Broken, "a message whose handler sends no statement for so long, since it waits for another " +
-		"service for one, fails at every delivery"}
-	ofStatements = timeout{Advice, "a message whose handler has a statement that takes longer fails at every delivery"}
+	ofTransactions = timeout{Broken, "a delivery fails whenever its transaction exceeds the timeout"}
+	ofIdleness     = timeout{Broken, "a delivery fails whenever its handler is idle for longer than the timeout, for example " +
+		"while calling another service"}
+	ofStatements = timeout{Advice, "a delivery fails whenever one of its statements exceeds the timeout"}
 )
 
 // timeouts of sessions, and of PgBouncer.
@@ -61,6 +61,6 @@ func (e *examination) timeouts(ctx context.Context) error {
 
 func (e *examination) tooShort(name string, limit time.Duration, c cure) {
 	t := knownTimeouts[name]
-	e.add(Finding{Severity: t.severity, Name: name, Text: fmt.Sprintf("%s is %s and handlers take up to %s: %s",
+	e.add(Finding{Severity: t.severity, Name: name, Text: fmt.Sprintf("%s is %s, but handlers take up to %s: %s",
 		name, limit, e.HandlerTime, t.means)}, c)
 }

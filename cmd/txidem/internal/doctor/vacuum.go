@@ -39,7 +39,7 @@ func (e *examination) vacuum(ctx context.Context) error {
 	var dead, live int64
 	var server, own bool
 	err := e.row(ctx, vacuumQuery, e.table(), deadRows).Scan(&name, &dead, &live, &server, &own)
-	const grows = "the table grows, claims get slower, and in the end the server takes no writes"
+	const grows = "dead rows accumulate, so the table grows and deliveries slow down"
 	switch {
 	case errors.Is(err, pgx.ErrNoRows):
 		return nil
@@ -53,8 +53,8 @@ func (e *examination) vacuum(ctx context.Context) error {
 			typing("ALTER TABLE "+name+" RESET (autovacuum_enabled);"))
 	default:
 		holder, err := e.holder(ctx)
-		e.add(Finding{Severity: Advice, Name: "bloat", about: name, Text: fmt.Sprintf("%d rows of table %s are dead "+
-			"beside %d live ones, and autovacuum has not removed them: claims get slower%s", dead, name, live, holder)},
+		e.add(Finding{Severity: Advice, Name: "bloat", about: name, Text: fmt.Sprintf("autovacuum is falling behind, which "+
+			"slows down deliveries: table %s has %d dead rows and %d live rows%s", name, dead, live, holder)},
 			typing("VACUUM "+name+";"))
 		return err
 	}
@@ -68,7 +68,7 @@ const holderQuery = `SELECT what, ends FROM (
   WHERE a.backend_xmin IS NOT NULL AND a.pid <> pg_backend_pid() AND coalesce(a.datname = current_database(), true)
     AND a.backend_type IS DISTINCT FROM 'autovacuum worker'
   UNION ALL
-  SELECT age(transaction), format('the prepared transaction %L, since %s', gid, prepared::timestamptz(0)),
+  SELECT age(transaction), format('the prepared transaction %L, open since %s', gid, prepared::timestamptz(0)),
     format('ROLLBACK PREPARED %L', gid)
   FROM pg_catalog.pg_prepared_xacts WHERE database = current_database()
   UNION ALL
@@ -82,5 +82,5 @@ func (e *examination) holder(ctx context.Context) (string, error) {
 	if errors.Is(err, pgx.ErrNoRows) {
 		return "", nil
 	}
-	return fmt.Sprintf(". What may be in its way the longest is %s; this ends it: %s", what, quote.SQL(ends)), err
+	return fmt.Sprintf(". The most likely blocker is %s. If it is no longer needed, run: %s", what, quote.SQL(ends)), err
 }

@@ -21,7 +21,7 @@ const maxListBytes = 256 << 20
 // ErrInvalid marks an error in the content of a list, as opposed to a failure to read it.
 var ErrInvalid = errors.New("invalid id list")
 
-var errLongID = fmt.Errorf("is longer than the %d bytes that an id can have", txidem.MaxID)
+var errLongID = fmt.Errorf("exceeds the id limit of %d bytes", txidem.MaxID)
 
 // Check returns why no message can have this id, as the predicate of a sentence.
 func Check(id string) error {
@@ -56,7 +56,7 @@ func Read(r io.Reader, maxIDs int) ([]string, error) {
 		case err != nil:
 			return nil, fmt.Errorf("%w: line %d %w", ErrInvalid, line, err)
 		case isUTF16 && strings.ContainsRune(id, utf8.RuneError):
-			return nil, fmt.Errorf("%w: line %d is not valid UTF-16: the file may be cut off", ErrInvalid, line)
+			return nil, fmt.Errorf("%w: line %d is not valid UTF-16: the file may be truncated", ErrInvalid, line)
 		case len(ids) == maxIDs:
 			return nil, fmt.Errorf("%w: it has more than %d ids: split it", ErrInvalid, maxIDs)
 		default:

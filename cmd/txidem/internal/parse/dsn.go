@@ -15,13 +15,14 @@ import (
 // No error repeats a part of the connection string: in a malformed one, any part can be the password.
 var (
 	errScheme = errors.New("a URL must begin with postgres:// or postgresql://, without quotes or spaces before it")
-	errSyntax = errors.New("check its settings, and write the special characters of a password as %XX in a URL, or quote it")
-	errAtSign = errors.New("it has an @ in an unexpected place: in a password or name, write @ as %40 and / as %2F")
-	errKey    = errors.New("it has an unknown keyword: use host, port, dbname, user, password and sslmode, in lower case")
-	errUser   = errors.New("its user name seems to contain the password: separate them with a plain colon, or write a name " +
-		"that contains : or ; as ?user=name")
-	errValue = errors.New("one setting runs into another: look for an empty value, a line break, or a wrong separator " +
-		"(spaces between key=value pairs, & in a URL); quote or escape a value that is meant that way")
+	errSyntax = errors.New("syntax error or invalid value: percent-encode special characters in a URL, and quote " +
+		"them in key=value pairs")
+	errAtSign = errors.New("unexpected @: in a password or name, write @ as %40 and / as %2F")
+	errKey    = errors.New("unknown keyword: use lowercase libpq keywords, such as host, port, dbname, user, password and sslmode")
+	errUser   = errors.New("the user name appears to contain the password: separate them with an unescaped colon, or pass a " +
+		"name that contains : or ; as ?user=name")
+	errValue = errors.New("a value appears to contain another setting: check for an empty value, a line break or a wrong " +
+		"separator (use spaces between key=value pairs, and & in a URL); quote or escape the value if it is correct")
 )
 
 var (
@@ -53,7 +54,7 @@ func DSN(text string) (*pgxpool.Config, error) {
 	case url == nil && otherURL.MatchString(text):
 		return nil, errScheme
 	case text != "" && strings.TrimSpace(text) == "":
-		return nil, errors.New("it is blank")
+		return nil, errors.New("the connection string is blank")
 	}
 	config, err := pgxpool.ParseConfig(text)
 	var file *fs.PathError
