@@ -19,7 +19,7 @@ type Layout struct {
 
 	Key             []string // the columns of the unique index, in order
 	BinaryCollation bool     // the key's text columns use COLLATE "C"
-	Times           []string // the timestamp columns outside the key that a claim needs
+	Times           []string // the timestamp columns outside the key that a claim needs; ProcessedColumn is first
 	ProcessedColumn string   // when the message was processed
 	DeadlineColumn  string   // when the lease ends or, with ByColumn, when the record expires
 	Expiry          Expiry

@@ -2,79 +2,43 @@ package sqlgen
 
 import "strings"
 
-// NotClaimedText is found in the error of Claims.Pipeline when it made no record.
+// NotClaimedText appears in the error of Claims.Pipeline when it inserted no record.
 const NotClaimedText = "txidem: not claimed, a duplicate most likely"
 
-// The claim has one form, of two common table expressions and a final SELECT; while a plain table is replaced, a third one
-// claims in that first (former.go). "bounded" reads the session's lock_timeout and replaces it, and "claim" makes the
-// record: it reads from bounded, so that this runs before the key is reached. The final SELECT needs what was claimed, so
-// that it runs after that; it puts lock_timeout back. Settings are in a CTE of their own, and the INSERT returns nothing
-// that needs them, since on a distributed engine it runs on another server.
-//
-// Lock relied on: the unique index makes a second INSERT of a key wait for the transaction that inserted it first.
-const claimForm = claimStart + ` AS lock_timeout, set_config('lock_timeout', $3::text, true){marks}{unused}
-),{before}
-claim AS (
-  {record}
-)
-{final}`
+// Claims holds the forms of a claim. Each waits at most $3, a lock_timeout, for a concurrent delivery.
+type Claims struct {
+	// One claims a message and marks the transaction (see AssertMark). Parameters: message id, consumer, lock_timeout,
+	// idle_in_transaction_session_timeout. It returns a row if it inserted the record. Otherwise lock_timeout stays at $3, and
+	// the transaction must be rolled back.
+	One string
 
-const claimStart = `WITH bounded AS MATERIALIZED (
-  SELECT current_setting('lock_timeout')`
+	// Pipeline is One for a transaction whose other statements are already sent. If it inserts no record, it fails with
+	// NotClaimedText, so that the server skips them.
+	Pipeline string
 
-// claim puts a claim together.
-func claim(marks, before, record, final string) string {
-	return strings.NewReplacer("{marks}", marks, "{before}", before, "{record}", record, "{final}", final).Replace(claimForm)
+	// Many is One for several messages. $1 is an array of distinct ids in ascending byte order, and the parameters after the
+	// fourth are arrays too. It returns one row: the claimed ids or NULL, and lock_timeout, which it always restores.
+	Many string
+
+	// Joined is One for the caller's transaction. It sets no mark and takes no idle timeout. It returns one row: the number of
+	// inserted records, and lock_timeout, which it always restores.
+	Joined string
 }
 
-// The ways to make a record.
-const (
-	insertOne = `INSERT INTO {table}{as inserted} (message_id{consumer}{time}, {columns}{fingerprint})
-  SELECT $1::text{its consumer}{its time}, {processing}{its fingerprint}{from bounded}{and before}{within}
-  ON CONFLICT (message_id{consumer}{time}) DO NOTHING
-  RETURNING {returned}{recheck}`
+func (t Table) claims(timed bool) Claims {
+	render := func(name string, o options) string {
+		o.Timed, o.horizons = timed, timed
+		return t.render(name, o)
+	}
+	return Claims{
+		One:      render("claim one", options{fixed: 4, Marks: true}),
+		Pipeline: render("claim one", options{fixed: 4, Marks: true, Pipeline: true}),
+		Many:     render("claim many", options{fixed: 4, Marks: true, many: true}),
+		Joined:   render("claim one", options{fixed: 3}),
+	}
+}
 
-	// insertMany claims in the order of the array, so that of two transactions that claim several ids in common one waits
-	// for the other at the first of these, and they cannot deadlock.
-	insertMany = `INSERT INTO {table}{as inserted} (message_id{consumer}{time}, {columns}{fingerprint})
-  SELECT given.id{its consumer}{each time}, {processing}{each fingerprint} FROM {bounded and}{given}{and each before}{all within}
-  ON CONFLICT (message_id{consumer}{time}) DO NOTHING
-  RETURNING message_id{recheck}`
-
-	// clearOne waits for a transaction that has changed or removed the row, and looks at it again after that: of several
-	// that try one gets it, and the others find another time, or none.
-	clearOne = `DELETE FROM {table} AS record USING bounded
-  WHERE message_id = $1::text{and consumer}{and time} AND {stale}
-  RETURNING 1`
-)
-
-// The conditions that the time of a message has to meet.
-const (
-	within    = "\n  WHERE {made}::timestamptz BETWEEN {low} AND {high}"
-	allWithin = "\n  WHERE given.made BETWEEN {low} AND {high}"
-)
-
-// The final SELECTs. claimedOrFail makes an error of a claim without a row: its text is cast when the row is computed, not
-// when the statement is planned, since the CASE depends on the claim. A lock_timeout starts with a digit, which casts.
-const (
-	claimed = `SELECT ` + restore + `,
-  ` + standbyRow + ` FROM claim, bounded`
-
-	claimedOrFail = `SELECT (CASE WHEN EXISTS (SELECT FROM claim) THEN left(` + restore + `, 1)
-    ELSE '` + NotClaimedText + `' END)::int,
-  ` + standbyRow + ` FROM bounded`
-
-	claimedMany = `SELECT claimed.ids, ` + restore + `,
-  {server}
-FROM (SELECT array_agg(message_id) AS ids FROM claim) AS claimed, bounded`
-
-	counted = `SELECT claimed.n, ` + restore + `,
-  {server}
-FROM (SELECT count(*) AS n FROM claim) AS claimed, bounded`
-
-	restore = `set_config('lock_timeout', bounded.lock_timeout, true)`
-)
-
-// IsClaim reports whether text is a claim that was rendered here, in a transaction of the library's, a joined one, or that
-// of Remember, alone or with others. It is for those who watch the wire.
-func IsClaim(text string) bool { return strings.Contains(text, claimStart) }
+// IsClaim reports whether text contains a claim or Statements.Clear. It is for code that inspects the wire.
+func IsClaim(text string) bool {
+	return strings.Contains(text, "WITH bounded AS MATERIALIZED (\n  SELECT current_setting('lock_timeout')")
+}

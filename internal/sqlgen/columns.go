@@ -7,125 +7,98 @@ import (
 	"github.com/txidem/txidem-go/internal/layout"
 )
 
-// columns fills in what depends on the columns of the table that a text is about. The places of parameters stay, and so does
-// {table}. Each place is followed by its text, as strings.NewReplacer wants them.
-func (t Table) columns(text string) string {
-	places := ownTable
-	if t.Layout.Expiry == layout.ByColumn {
-		places = babelQueueTable
+// columns holds the column lists and expressions that follow from a table's layout. The examples are for layout.Plain.
+type columns struct {
+	Key     string // message_id, consumer
+	Columns string // those that a claim inserts: message_id, consumer, processed_at
+	Values  string // their values after the id: $2::text, statement_timestamp()
+
+	ConsumerMatches    string // consumer = $2::text
+	KeyMatches         string // message_id = $1::text AND consumer = $2::text
+	FingerprintDiffers string // false, unless fingerprints are compared
+
+	timestamps
+}
+
+// timestamps holds the expressions for the times of a record, whose alias must be "record".
+type timestamps struct {
+	ProcessedAt string // NULL while the message is held
+	Deadline    string // see layout.Layout.DeadlineColumn
+	RecordTime  string // ProcessedAt, or the end of the lease while the message is held
+	HorizonTime string // the time by which removing the record advances the horizon
+}
+
+// forever is the processing time of an imported record that never expires. It is finite so that Replay finds the record.
+const forever = `timestamptz '9999-12-31 00:00+00'`
+
+func (t Table) columns(s *statement) columns {
+	c := columns{Key: strings.Join(t.Layout.Key, ", "), FingerprintDiffers: "false", timestamps: t.timestamps()}
+	var values []string
+
+	consumer := s.consumer + "::text"
+	c.ConsumerMatches = consumer + " IS NOT NULL" // only gives the parameter a type
+	if t.Layout.ConsumerInKey() {
+		c.ConsumerMatches = "consumer = " + consumer
+		values = append(values, consumer)
 	}
-	if t.php {
-		places = slices.Concat(phpTable, places) // the first text for a place wins
+	c.KeyMatches = "message_id = $1::text AND " + c.ConsumerMatches
+	if t.Layout.TimeInKey() {
+		c.KeyMatches += " AND message_time = " + s.Time
+		values = append(values, s.Time)
 	}
-	places = append(places[:len(places):len(places)], t.timeColumn()...)
-	places = append(places, t.fingerprintColumn()...)
-	places = append(places, t.ownership()...)
-	places = append(places, t.beforeIt()...)
-	places = append(places, t.onServers()...)
-	places = append(places, t.serverColumns()...)
-	r := strings.NewReplacer(append(places, "{processing}", t.processing(), "{expired}", t.expired())...)
-	return r.Replace(r.Replace(text)) // what is filled in has places of its own
+
+	stateNames, stateValues := t.claimedState()
+	names, values := slices.Concat(t.Layout.Key, stateNames), append(values, stateValues...)
+	if t.Fingerprints {
+		inserted, compared := s.fingerprint()
+		names, values = append(names, "fingerprint"), append(values, inserted)
+		c.FingerprintDiffers = "coalesce(record.fingerprint <> " + compared + ", false)"
+	}
+	c.Columns, c.Values = strings.Join(names, ", "), strings.Join(values, ", ")
+	return c
 }
 
-// ownTable is one of txidem's own.
-var ownTable = []string{
-	"{consumer}", ", consumer",
-	"{its consumer}", ", $2::text",
-	"{and consumer}", " AND consumer = $2::text",
-	"{unused}", "",
-	"{columns}", "processed_at",
-	"{at}", "processed_at",
-	"{record time}", recordTime,
-	"{end}", recordTime,
-	"{removed at}", "processed_at",
-}
-
-// babelQueueTable is the one that BabelQueue's consumers fill. It has no consumer, so that this parameter is only given its
-// type.
-var babelQueueTable = []string{
-	"{consumer}", "",
-	"{its consumer}", "",
-	"{and consumer}", " AND $2::text IS NOT NULL",
-	"{unused}", ", $2::text",
-	"{columns}", "created_at, expires_at",
-	"{at}", "created_at",
-	"{record time}", "created_at",
-	"{end}", "expires_at",
-	"{removed at}", "least(created_at, expires_at)",
-}
-
-// processing are the values of the columns that say when a message was processed.
-func (t Table) processing() string {
+// claimedState returns the columns and values that record a message as processed or held.
+func (t Table) claimedState() (names, values []string) {
+	const now, null = "statement_timestamp()", "NULL::timestamptz"
 	switch {
+	case t.php:
+		return []string{"state"}, []string{"'seen'"}
 	case t.Held:
-		return "NULL::timestamptz"
-	case t.Layout.Expiry == layout.ByColumn && t.Retention > 0:
-		return "statement_timestamp(), statement_timestamp() + " + interval(t.Retention)
-	case t.Layout.Expiry == layout.ByColumn:
-		return "statement_timestamp(), NULL::timestamptz"
+		return t.Layout.Times, []string{null}
+	case t.Layout.Expiry != layout.ByColumn:
+		return t.Layout.Times, []string{now}
+	case t.Retention > 0:
+		return t.Layout.Times, []string{now, now + " + " + interval(t.Retention)}
 	default:
-		return "statement_timestamp()"
+		return t.Layout.Times, []string{now, null}
 	}
 }
 
-// timeColumn is for the time of the message, in a table that has it in the key. Where several messages are looked for, = ANY
-// tells the planner which partitions they can be in: a join alone opens, and locks, all of them.
-func (t Table) timeColumn() []string {
-	if !t.Layout.TimeInKey() {
-		return []string{
-			"{time}", "", "{its time}", "", "{each time}", "",
-			"{and time}", "", "{and each time}", "", "{and all times}", "", "{and inserted time}", "",
-			"{among}", "message_id = ANY ($1::text[])",
-		}
+// fingerprint returns the message's fingerprint for a claim and for a lookup. The lookup indexes the array, because a join would
+// keep Citus from pushing it down to the workers.
+func (s *statement) fingerprint() (inserted, compared string) {
+	value := s.Extra(1) + "::bytea"
+	if s.many {
+		return "given.fingerprint", "(" + value + "[])[array_position($1::text[], record.message_id)]"
 	}
-	const amongTimes = " AND record.message_time = ANY ({made}::timestamptz[])"
-	return []string{
-		"{time}", ", message_time",
-		"{its time}", ", {made}::timestamptz",
-		"{each time}", ", given.made",
-		"{and time}", " AND message_time = {made}::timestamptz",
-		"{and each time}", " AND message_time = given.made",
-		"{and inserted time}", " AND message_time = inserted.message_time",
-		"{among}", "(message_id, message_time) IN (SELECT id, made FROM {given})" + amongTimes,
-		"{and all times}", " AND record.message_time = given.made" + amongTimes,
-	}
+	return value, value
 }
 
-// fingerprintColumn: the array is used again where a join would keep a distributed engine from sending the look to its
-// servers.
-func (t Table) fingerprintColumn() []string {
-	if !t.Fingerprints {
-		return []string{
-			"{fingerprint}", "", "{its fingerprint}", "", "{each fingerprint}", "", "{other}", "false", "{any other}", "false",
-		}
+func (t Table) timestamps() timestamps {
+	at, deadline := t.Layout.ProcessedColumn, t.Layout.DeadlineColumn
+	switch {
+	case t.php:
+		// A row in the state 'seen' is processed, has no time and never expires. Any other row is a claim.
+		const ifSeen = "(CASE WHEN state = 'seen' THEN " + forever
+		at = ifSeen + " END)"
+		return timestamps{ProcessedAt: at, RecordTime: ifSeen + " ELSE to_timestamp(expires_at) END)", HorizonTime: at}
+	case t.Layout.Expiry == layout.ByColumn:
+		return timestamps{ProcessedAt: at, Deadline: deadline, RecordTime: at, HorizonTime: "least(" + at + ", " + deadline + ")"}
+	case !t.Layout.Sharded:
+		// This is NULL if the column does not exist, so a program can be deployed before the migration that adds leases. It is
+		// evaluated for held messages only. Citus rejects it, because it depends on the row and is not immutable.
+		deadline = "(to_jsonb(record) ->> " + literal(deadline) + ")::timestamptz"
 	}
-	return []string{
-		"{fingerprint}", ", fingerprint",
-		"{its fingerprint}", ", {last}::bytea",
-		"{each fingerprint}", ", given.fingerprint",
-		"{other}", "coalesce(record.fingerprint <> {last}::bytea, false)",
-		"{any other}", "coalesce(record.fingerprint <> ({last}::bytea[])[array_position($1::text[], record.message_id)], false)",
-	}
+	return timestamps{ProcessedAt: at, Deadline: deadline, RecordTime: "coalesce(" + at + ", " + deadline + ")", HorizonTime: at}
 }
-
-// beforeIt: only what is new in the former table is claimed.
-func (t Table) beforeIt() []string {
-	if t.Former == "" {
-		return []string{"{and before}", "", "{and each before}", ""}
-	}
-	return []string{"{and before}", ", before", "{and each before}", " JOIN before ON before.message_id = given.id"}
-}
-
-// expired is the expression for the time of a record that has expired, or of a lease that has ended.
-func (t Table) expired() string {
-	if t.Layout.Expiry == layout.ByColumn {
-		return "CASE WHEN expires_at <= statement_timestamp() THEN " + micros("created_at") + " END"
-	}
-	processed := ""
-	if t.Retention > 0 {
-		processed = "\n    WHEN isfinite(processed_at) AND processed_at < {low} THEN " + micros("processed_at")
-	}
-	return "CASE WHEN processed_at IS NULL AND " + leaseEnd + " < statement_timestamp() THEN " + micros(leaseEnd) + processed + " END"
-}
-
-func micros(time string) string { return "(extract(epoch FROM " + time + ") * 1000000)::bigint" }

@@ -16,16 +16,9 @@ type Forget struct {
 
 // NewForget renders the statements for a table.
 func NewForget(t Table) Forget {
-	remove := t.orBefore(deleteProcessed, deletedIDsOfBoth)
-	switch {
-	case t.Layout.TimeInKey():
-		remove = strings.ReplaceAll(remove, "{among}", amongPartitions)
-	case !t.Layout.Sharded:
-		remove = strings.ReplaceAll(remove, "{among}", amongIDs)
-	}
 	return Forget{
-		Claim:  t.render(claim("", t.before(insertMany), insertMany, "SELECT message_id FROM claim, bounded"), 4, false),
-		Delete: t.render(remove, 3, false),
+		Claim:  t.render("claim many", options{fixed: 3, many: true}),
+		Delete: t.render("forget", options{many: true}),
 	}
 }
 
@@ -37,24 +30,6 @@ func NewForget(t Table) Forget {
 const ConfigureForget = `SELECT set_config('lock_timeout', $1::text, true) || set_config('statement_timeout', $2::text, true)
   || set_config('idle_in_transaction_session_timeout', $3::text, true)
   || set_config('enable_seqscan', 'off', true) || set_config('jit', 'off', true)`
-
-const deleteProcessed = deleteMany + ` AND {at} IS NOT NULL RETURNING message_id`
-
-// amongIDs hides the array in a subquery, so that the planner does not estimate each element.
-const amongIDs = `message_id = ANY ((SELECT $1::text[])::text[])`
-
-// amongPartitions prunes by a range, since planning with thousands of times takes longer than the DELETE. IS TRUE makes the
-// last condition a hashed filter instead of a join.
-const amongPartitions = amongIDs + ` AND message_time BETWEEN $4::timestamptz AND $5::timestamptz
-  AND ((message_id, message_time) IN (SELECT id, made FROM {given})) IS TRUE`
-
-const deletedIDsOfBoth = `WITH own AS (
-  {own}
-),
-before AS (
-  {before}
-)
-SELECT message_id FROM before UNION SELECT message_id FROM own`
 
 var arrayEscapes = strings.NewReplacer(`\`, `\\`, `"`, `\"`)
 

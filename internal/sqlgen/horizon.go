@@ -1,9 +1,22 @@
 package sqlgen
 
 import (
-	"strings"
 	"time"
+
+	"github.com/txidem/txidem-go/internal/layout"
 )
+
+// Horizons is a set of horizon tables.
+type Horizons int
+
+// The horizon tables of Table.Name and Table.Former.
+const (
+	OwnHorizon Horizons = 1 << iota
+	FormerHorizon
+)
+
+// SweptText appears in the error of a claim that lost a race with a sweep.
+const SweptText = "txidem: the record was swept during the claim"
 
 // AllConsumers is the consumer of the horizon row that applies to the whole record table.
 const AllConsumers = ""
@@ -29,36 +42,16 @@ type Horizon struct {
 
 // NewHorizon renders the statements for a record table.
 func NewHorizon(schema, table string) Horizon {
-	render := Table{Schema: schema, Name: table}.names
+	t := Table{Schema: schema, Name: table, Layout: layout.Plain} // the horizon table is the same for every layout
 	return Horizon{
-		Readable: render("SELECT " + horizonReadable),
-		Read: render("SELECT " + micros("max(swept_until)") +
-			" FROM {horizon} WHERE consumer IN ('', $1::text) AND isfinite(swept_until)"),
-		Lock:    render(lockHorizon),
-		Advance: render(strings.ReplaceAll(advanceHorizon, "{min age}", interval(MinHorizonAge))),
+		Readable: t.render("horizon readable", options{}),
+		Read:     t.render("read horizon", options{}),
+		Lock:     t.render("lock horizon", options{}),
+		Advance:  t.render("advance horizon", options{}),
 	}
 }
 
-// horizonOf aggregates the processing times of removed records into their horizon, in microseconds since 1970.
-func horizonOf(processed string) string {
-	return micros("max(" + processed + ") FILTER (WHERE isfinite(" + processed + ")) + " + interval(FutureTolerance))
+// ReadableHorizons renders a query for the Horizons that the role can read, other than t.Horizons.
+func (t Table) ReadableHorizons() string {
+	return t.render("readable horizons", options{horizons: true})
 }
-
-const horizonReadable = `coalesce(has_table_privilege(to_regclass({horizon name}), 'SELECT'), false)`
-
-const lockHorizon = `SELECT ` + horizonReadable + `
-  AND has_table_privilege(oid, 'INSERT') AND has_table_privilege(oid, 'UPDATE') AND NOT row_security_active(oid)
-FROM (SELECT to_regclass({horizon name}) AS oid, set_config('lock_timeout', $1::text, true),
-  pg_advisory_xact_lock(hashtextextended({horizon name}, 0))) AS locked`
-
-// advanceHorizon always updates the row of AllConsumers, whose xmax tells a claim that its snapshot is out of date. ON CONFLICT
-// DO UPDATE, or an UPDATE that had to wait, would also leave an xmax on the new version.
-const advanceHorizon = `WITH given AS (SELECT least($2::timestamptz, statement_timestamp() - {min age}) AS until),
-advanced AS (
-  UPDATE {horizon} SET swept_until = greatest(swept_until, CASE WHEN consumer = $1::text THEN until END)
-  FROM given WHERE consumer IN ('', $1::text)
-  RETURNING consumer
-)
-INSERT INTO {horizon} (consumer, swept_until)
-SELECT name, CASE WHEN name = $1::text THEN until ELSE '-infinity' END
-FROM given, (SELECT $1::text UNION SELECT '' EXCEPT SELECT consumer FROM advanced) AS missing (name)`

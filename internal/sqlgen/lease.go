@@ -1,9 +1,7 @@
 package sqlgen
 
-import "strings"
-
-// Leases are the statements about a lease that somebody has: a record without a processed_at, made by a claim of a Table
-// that is Held. Parameters of each: message id, consumer, and the token of the lease.
+// Leases holds the statements on a lease: a record without a processed_at, inserted by a claim with Table.Held. Parameters of
+// each: message id, consumer, and the lease's token.
 type Leases struct {
 	// Token returns the token of the message's record if it is ahead of the clock, or 0. It has no token parameter.
 	Token string
@@ -33,42 +31,14 @@ type Leases struct {
 
 // NewLeases renders the statements for a table.
 func NewLeases(t Table) Leases {
-	render := func(text string) string {
-		return t.render(strings.ReplaceAll(text, "{clock}", micros("{now}")), 3, false)
-	}
 	return Leases{
-		Token:    render(`SELECT coalesce(max(lease_token), 0) FROM {table}` + ofMessage + " AND lease_token >= {clock}"),
-		Grant:    render(grant + returningTerm),
-		Extend:   render(extend + " AND " + unexpired + returningTerm),
-		Revive:   render(extend + returningTerm),
-		Confirm:  render(confirm + " AND (processed_at IS NOT NULL OR " + unexpired + ")" + returningServer),
-		Complete: render(confirm + returningServer),
-		Release:  render(`DELETE FROM {table}` + whileHeld + " AND lease_token < {clock} RETURNING 0"),
-		Expire:   render(`UPDATE {table} SET lease_until = {now}` + whileHeld + " RETURNING 0"),
+		Token:    t.render("lease token", options{}),
+		Grant:    t.render("grant lease", options{}),
+		Extend:   t.render("extend lease", options{}),
+		Revive:   t.render("extend lease", options{EvenIfExpired: true}),
+		Confirm:  t.render("confirm lease", options{}),
+		Complete: t.render("confirm lease", options{EvenIfExpired: true}),
+		Release:  t.render("release lease", options{}),
+		Expire:   t.render("expire lease", options{}),
 	}
 }
-
-const (
-	ofMessage = "\nWHERE message_id = $1::text AND consumer = $2::text{and time}"
-	ofOwner   = ofMessage + " AND lease_token = {last}::bigint"
-	whileHeld = ofOwner + " AND processed_at IS NULL AND " + unexpired
-
-	// unexpired also keeps a statement from waiting for the row of an expired lease, which a new owner may lock for long.
-	unexpired = "lease_until > {now}"
-
-	returningTerm   = "\nRETURNING lease_token, {lease end}, {server returned}"
-	returningServer = "\nRETURNING {server returned}"
-)
-
-// A token is the server's clock in microseconds, read once the claim holds the key. Unlike a WAL position or a sequence, the
-// clock survives every kind of restore and upgrade, and needs no row. It is above the WAL positions that earlier releases
-// issued, and below 2^53 until the year 2255, so it is exact in JSON and Lua.
-const grant = `UPDATE {table} SET lease_token = greatest({clock}, {last}::bigint + 1),
-  lease_until = {now} + make_interval(secs => {behind last}::float8)` + ofMessage + " AND processed_at IS NULL"
-
-const (
-	extend = `UPDATE {table} SET lease_until = greatest(lease_until, {now} + make_interval(secs => {behind last}::float8))` +
-		ofOwner + " AND processed_at IS NULL"
-
-	confirm = `UPDATE {table} SET processed_at = least(processed_at, {now}), lease_until = NULL` + ofOwner
-)

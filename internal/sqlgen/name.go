@@ -78,11 +78,3 @@ func literal(text string) string {
 	}
 	return quoted
 }
-
-// names fills in the names of tables. It comes last, because a name can contain anything.
-func (t Table) names(text string) string {
-	own, former := Qualify(t.Schema, HorizonTable(t.Name)), Qualify(t.Schema, HorizonTable(t.Former))
-	return strings.NewReplacer("{table}", Qualify(t.Schema, t.Name), "{former}", Qualify(t.Schema, t.Former),
-		"{horizon}", own, "{horizon name}", literal(own), "{former horizon}", former, "{former horizon name}", literal(former),
-	).Replace(text)
-}

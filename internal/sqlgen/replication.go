@@ -3,8 +3,6 @@ package sqlgen
 import (
 	"fmt"
 	"strings"
-
-	"github.com/txidem/txidem-go/internal/layout"
 )
 
 // AnyServer is the server id that every server matches. A distributed table has no other, because its statements run on
@@ -18,34 +16,36 @@ const serverStart = `(date_part('epoch', pg_postmaster_start_time()) * 1e6)::int
 const synchronous = `current_setting('synchronous_standby_names', true) <> ''
     AND current_setting('synchronous_commit') NOT IN ('off', 'local')`
 
-// standbyRow adds a second row to a result if synchronous standbys are configured, so that the command tag tells. Reading a
-// column instead would cost each first delivery more, and make pgx drop a pipeline's claim from its cache after a duplicate.
-const standbyRow = `generate_series(0, CASE WHEN current_setting('synchronous_standby_names', true) <> '' THEN 1 ELSE 0 END)`
+// onPrimary restricts a condition to the primary. A lookup can also run on a standby, which cannot wait for anything.
+const onPrimary = " AND current_setting('in_hot_standby') = 'off'"
 
 // AssertMarkOnServer is AssertMark with the server's id as a second column.
-var AssertMarkOnServer = AssertMark + Table{Layout: layout.Plain}.columns(", {server}")
+var AssertMarkOnServer = AssertMark + ", " + idIf(synchronous, serverStart)
 
-// serverColumns fills in the last column of lookups and of some claims: the server's id under synchronous replication, otherwise 0.
-// A lookup can also run on a standby, which cannot wait for anything. Citus accepts only immutable functions
-// in the RETURNING clause of an UPDATE.
-func (t Table) serverColumns() []string {
-	column := func(condition, id string) string {
-		return "CASE WHEN " + condition + "\n    THEN " + id + " ELSE 0 END"
-	}
-	id, returned := serverStart, column(synchronous, serverStart)
+// server holds the expressions that differ between a single server and a Citus cluster.
+type server struct {
+	Now              string // the clock of leases
+	ServerID         string // the server's id under synchronous replication, otherwise 0
+	PrimaryID        string // ServerID, but 0 on a standby
+	ReturnedServerID string // ServerID for the RETURNING clause of an UPDATE
+}
+
+func (t Table) server() server {
+	now, id, returned := "clock_timestamp()", serverStart, idIf(synchronous, serverStart)
 	if t.Layout.Sharded {
-		id, returned = fmt.Sprint(AnyServer), "0"
+		// Citus rejects volatile functions in an UPDATE, and accepts only immutable ones in its RETURNING clause.
+		now, id, returned = "statement_timestamp()", fmt.Sprint(AnyServer), "0"
 	}
-	return []string{
-		"{server}", column(synchronous, id),
-		"{server read}", column(synchronous+" AND current_setting('in_hot_standby') = 'off'", id),
-		"{server returned}", returned,
-	}
+	return server{Now: now, ServerID: idIf(synchronous, id), PrimaryID: idIf(synchronous+onPrimary, id), ReturnedServerID: returned}
+}
+
+func idIf(condition, id string) string {
+	return "CASE WHEN " + condition + "\n    THEN " + id + " ELSE 0 END"
 }
 
 // WithServer adds the server's id to the rows of a query.
 func WithServer(query string) string {
-	return Table{Layout: layout.Plain}.columns("SELECT found.*, {server read}") + " FROM (" + query + ") AS found"
+	return "SELECT found.*, " + idIf(synchronous+onPrimary, serverStart) + " FROM (" + query + ") AS found"
 }
 
 // ShowWarnings makes the server send the warning that is the only report of a cancelled wait for a standby.
@@ -64,12 +64,10 @@ var EndScratch = []string{"ROLLBACK TO txidem_scratch", "RELEASE txidem_scratch"
 // ScratchWrites returns two ways to write WAL. The first leaves no dead row, and logical decoding discards its message along
 // with the savepoint. The second is for roles that may not call that function; it needs only what a claim needs.
 func ScratchWrites(t Table, consumer string) []string {
-	insert := t.columns(`INSERT INTO {table} (message_id{consumer}{time}, {columns})
-  SELECT gen_random_uuid()::text{its consumer}{its time}, {processing}`)
+	t.Fingerprints = false // these statements take no parameters
 	return []string{
 		"SELECT pg_logical_emit_message(true, 'txidem', ''::text)::text",
-		strings.NewReplacer("{table}", Qualify(t.Schema, t.Name), "{made}", "now()",
-			"$2", fmt.Sprintf("convert_from(decode('%x', 'hex'), 'UTF8')", consumer)).Replace(insert),
+		t.render("scratch insert", options{consumer: fmt.Sprintf("convert_from(decode('%x', 'hex'), 'UTF8')", consumer), time: "now()"}),
 	}
 }
 

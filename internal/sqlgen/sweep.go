@@ -1,10 +1,6 @@
 package sqlgen
 
-import (
-	"strings"
-
-	"github.com/txidem/txidem-go/internal/layout"
-)
+import "github.com/txidem/txidem-go/internal/layout"
 
 // Sweep are the statements that remove records step by step, rendered for one table.
 type Sweep struct {
@@ -30,14 +26,13 @@ type Sweep struct {
 	Remaining string
 }
 
-// The conditions of a Sweep.
+// The conditions of a Sweep. Their values name templates.
 const (
-	// Expired is the record of a message that was processed, or of a lease that has ended, longer ago than the parameter, in
-	// seconds. In the table of BabelQueue it is one that has expired so long ago.
-	Expired = `{end} < now() - make_interval(secs => $4::int8)`
+	// Expired matches a record whose processing time, lease end or expires_at is more than $4 seconds ago.
+	Expired = "expired"
 
-	// Between is the record of a message that was processed from the first parameter on and before the second.
-	Between = `{at} >= $4::timestamptz AND {at} < $5::timestamptz`
+	// Between matches a record that was processed at or after $4 and before $5.
+	Between = "between"
 )
 
 // Expired renders the condition of that name for the alias record, with an SQL expression for the number of seconds.
@@ -45,23 +40,18 @@ func (t Table) Expired(seconds string) string {
 	if t.Layout == nil {
 		t.Layout = layout.OfMigrations(t.BabelQueue, 0)
 	}
-	return strings.ReplaceAll(t.columns(Expired), "$4", "("+seconds+")")
+	return t.render(Expired, options{Age: "(" + seconds + ")"})
 }
 
-// NewSweep renders the statements for a table, and records that meet a condition.
+// NewSweep renders the statements for a table and a condition, Expired or Between.
 func NewSweep(t Table, condition string) Sweep {
-	whose := " AND consumer = $3::text"
-	if t.Layout.Expiry == layout.ByColumn {
-		whose = " AND $3::text IS NOT NULL"
-	}
-	r := strings.NewReplacer("{in range}", inRange, "{condition}", condition, "{whose}", whose, "{swept until}", horizonOf("removed"))
-	render := func(text string) string { return t.render(r.Replace(r.Replace(r.Replace(text))), 4, false) }
+	where := t.render(condition, options{Age: "$4"})
 	return Sweep{
 		Lock:       lockSweep,
 		Settled:    "SET LOCAL statement_timeout = 0",
-		Delete:     render(strings.ReplaceAll(sweep, "{free}", "")),
-		DeleteFree: render(strings.ReplaceAll(sweep, "{free}", free)),
-		Remaining:  render(remaining),
+		Delete:     t.render("sweep", options{consumer: "$3", Condition: where}),
+		DeleteFree: t.render("sweep", options{consumer: "$3", Condition: where, SkipLocked: true}),
+		Remaining:  t.render("remaining blocks", options{}),
 	}
 }
 
@@ -96,33 +86,3 @@ const NoTimeouts = `SELECT concat(set_config('statement_timeout', '0', true), ` 
 
 // Now returns the server's time in microseconds since 1970.
 const Now = `SELECT (extract(epoch FROM statement_timestamp()) * 1000000)::bigint`
-
-const (
-	inBlocks    = `ctid >= $1::text::tid AND ctid < $2::text::tid`
-	blockNumber = `(ctid::text::point)[0]::int8`
-	elapsed     = `(extract(epoch FROM clock_timestamp() - statement_timestamp()) * 1e9)::int8`
-)
-
-const remaining = `SELECT ` + blockNumber + `, count(*) FROM {table}
-WHERE {at} NOT BETWEEN $1::timestamptz AND clock_timestamp(){and consumer} AND {at} >= $3::timestamptz AND {at} < $4::timestamptz
-GROUP BY 1`
-
-// Plan relied on: a TID range scan, which reads these blocks and no others, of each partition where there are some. A row
-// that changes while it is waited for is tested again by READ COMMITTED.
-const inRange = inBlocks + `{whose}
-    AND {condition}`
-
-const sweep = `WITH gone AS (
-  DELETE FROM {table} AS record
-  WHERE {in range}{free}
-  RETURNING {removed at} AS removed
-)
-SELECT count(*), ` + elapsed + `,
-  {swept until}
-FROM gone`
-
-// free: a ctid is unique in its partition only.
-const free = `
-    AND (tableoid, ctid) IN (SELECT tableoid, ctid FROM {table} AS record
-  WHERE {in range}
-  FOR UPDATE SKIP LOCKED)`

@@ -1,7 +1,5 @@
 package sqlgen
 
-import "strings"
-
 // The ends of a transaction. pgx takes a text that is the name of a prepared statement for that statement, and "commit" is
 // a name that somebody may use: nobody uses these.
 const (
@@ -28,19 +26,3 @@ const AssertMark = `SELECT (CASE WHEN coalesce(current_setting('txidem.claim', t
 
 // GuardText is found in the error of AssertMark when the transaction is not the one that was begun.
 const GuardText = "txidem: not the transaction of the claim"
-
-// setMark marks the transaction as the one of a claim. The value is the claim's role, which package handlertx switches back to.
-const setMark = `set_config('txidem.claim', current_setting('role'), true)`
-
-// setIdle bounds how long the transaction may be idle: by {idle}, or by what the session has when that is stricter. 0 means
-// no limit to the server.
-const setIdle = `set_config('idle_in_transaction_session_timeout',
-    CASE WHEN current_setting('idle_in_transaction_session_timeout') <> '0'
-      AND current_setting('idle_in_transaction_session_timeout')::interval < {idle}::interval
-      THEN current_setting('idle_in_transaction_session_timeout') ELSE {idle} END, true)`
-
-// setsMark is both, in a claim, and mark in a statement of its own.
-var (
-	setsMark = ",\n    " + setMark + ",\n    " + strings.ReplaceAll(setIdle, "{idle}", "$4::text")
-	mark     = "SELECT " + setMark + " ||\n  " + strings.ReplaceAll(setIdle, "{idle}", "$1::text") + ",\n  " + standbyRow
-)
