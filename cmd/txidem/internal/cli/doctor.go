@@ -17,8 +17,8 @@ const aboutDoctor = `Check the server, table, role and connection pooler for pro
 the exactly-once guarantee. The command changes nothing.
 
 Use the same connection string as your services, because privileges and settings
-depend on the role. There is no output if all checks pass. Each finding describes
-a problem, its effect and the fix, and has one of two severities:
+depend on the role. There is no output if all checks pass. Each finding
+describes a problem, its effect and the fix, and has one of two severities:
 
   broken   messages can be lost, processed twice or blocked; exits with 1
   advice   worth reviewing, but does not affect the exit code
@@ -40,8 +40,8 @@ finding prevents the remaining checks from running. Finding names are stable:
            pgbouncer_transaction_timeout, pgbouncer_idle_transaction_timeout
 
 With --watch, the command runs until it is interrupted. It marks new findings
-"came" and resolved findings "went". If the checks cannot run, for example during
-an outage, it reports a finding named "look".`
+"came" and resolved findings "went". If the checks cannot run, for example
+during an outage, it reports a finding named "look".`
 
 // examination is the command's flags.
 type examination struct {

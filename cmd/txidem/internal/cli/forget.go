@@ -20,8 +20,8 @@ const aboutForget = `Delete the records of messages, so that their next delivery
 again. To reprocess a message:
 
   1. Run txidem forget --consumer ledger ID.
-  2. Redrive the message from the dead-letter queue, or publish it again with the
-     same id.
+  2. Redrive the message from the dead-letter queue, or publish it again with
+     the same id.
 
 The original effect is not undone. Undo it first, or make sure that the handler
 can apply it again safely. If a late duplicate arrives between the two steps, it

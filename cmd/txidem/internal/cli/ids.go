@@ -23,9 +23,9 @@ const (
 const aboutIDs = `
 
 Id lists:
-  The argument "-" reads one id per line from standard input, in UTF-8 or UTF-16,
-  and prints a summary to standard error. The limits are 1024 bytes per id and
-  256 MiB per list. To export ids with psql, select one column and use -At.
+  The argument "-" reads one id per line from standard input, in UTF-8 or
+  UTF-16, and prints a summary to standard error. The limits are 1024 bytes per
+  id and 256 MiB per list. With psql, select one column and use -At.
 
   Ids must match exactly. If a listed id would match a record only after
   trimming, unquoting or splitting into columns, the command changes nothing and

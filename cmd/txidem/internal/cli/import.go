@@ -13,8 +13,8 @@ import (
 )
 
 const aboutImport = `Copy one consumer's unexpired records from the --former table to --table. Both
-tables must be in --schema. The import runs in short transactions while consumers
-keep running, and is safe to interrupt and repeat.
+tables must be in --schema. The import runs in short transactions while
+consumers keep running, and is safe to interrupt and repeat.
 
 To switch from a BabelQueue table without losing a record:
 
@@ -29,9 +29,11 @@ To switch from a BabelQueue table without losing a record:
 The former table can also be bq_idempotency, from BabelQueue's PHP store. Its
 completed messages are copied. Those that a PHP worker holds count as left.
 
-The same steps move a plain txidem table to a partitioned one. Run txidem maintain
-after step 1, and pass --id-time in step 3. If some records cannot be copied,
-keep Config.Former until the retention plus five minutes has passed.
+The same steps move a plain txidem table to a partitioned one. In step 1, pass
+--partition-by and a new --table, then run txidem maintain. In step 2, also set
+Config.Table and Config.Layout. In step 3, pass --id-time. If some records
+cannot be copied, keep Config.Former until the retention plus five minutes has
+passed.
 
 Exits with 1 if records are left. Exits with 2 if an ambiguous retention such as
 12m (minutes) would skip records that are more than a day old: write 12mo or

@@ -22,8 +22,8 @@ const aboutMaintain = `Create upcoming partitions, and drop those older than the
 A partitioned table cannot accept a message until its partition exists. The
 command also revokes privileges on partitions that exceed those on the table.
 
-Run it as the table's owner: once after txidem migrate up, and then hourly unless
-a service runs migrations.RunMaintainer. It does not block deliveries.
+Run it as the table's owner: once after txidem migrate up, and then hourly
+unless a service runs migrations.RunMaintainer. It does not block deliveries.
 
 List every consumer in --retention, starting with the first run. Only the first
 run creates past partitions, going back as far as the longest retention. If any

@@ -10,13 +10,13 @@ import (
 	"github.com/txidem/txidem-go/migrations"
 )
 
-const aboutMigrate = `Create or upgrade the record table, or print the SQL for your own migration tool.
-Do not mix the two methods: txidem does not track migrations that another tool
-applied, and reports such a table as version 0.
+const aboutMigrate = `Create or upgrade the record table, or print the SQL for your own migration
+tool. Do not mix the two methods: txidem does not track migrations that another
+tool applied, and reports such a table as version 0.
 
-To alter a table that is in use, up and down wait for running handlers, for up to
---lock-timeout. While they wait, they block deliveries for at most half a second
-at a time.`
+To alter a table that is in use, up and down wait for running handlers, for up
+to --lock-timeout. While they wait, they block deliveries for at most half a
+second at a time.`
 
 func newMigrate(a *app) *cobra.Command {
 	c := &cobra.Command{

@@ -26,10 +26,10 @@ Set --first so that the files are numbered after your existing migrations. When
 you upgrade txidem, set --after to the number of txidem migrations that you
 already have.
 
-Each migration can run inside the tool's transaction. Altering a table that is in
-use waits for running handlers and blocks new deliveries, so each migration sets
-a lock_timeout of two seconds. If it times out, it changes nothing and you can
-run the tool again. With golang-migrate, first "force" the previous version.`
+Each migration can run inside the tool's transaction. Altering a table that is
+in use waits for running handlers and blocks new deliveries, so each migration
+sets a lock_timeout of two seconds. If it times out, it changes nothing and you
+can run the tool again. With golang-migrate, first "force" the previous version.`
 
 func newMigratePrint(a *app) *cobra.Command {
 	var p printing

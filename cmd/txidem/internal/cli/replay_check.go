@@ -25,13 +25,13 @@ const aboutReplayCheck = `Show what would happen if the broker delivered a messa
 If a transaction holds the message, the output shows its backend PID. If that
 worker is stuck or gone, release it with SELECT pg_terminate_backend(PID).
 
-The command claims the message and rolls back, so it needs the same privileges as
-a service. It changes nothing, but can delay a concurrent delivery of the same
-message by a few milliseconds. For an accurate result, pass the consumer,
+The command claims the message and rolls back, so it needs the same privileges
+as a service. It changes nothing, but can delay a concurrent delivery of the
+same message by a few milliseconds. For an accurate result, pass the consumer,
 retention and message time that the service uses.
 
-Exits with 0 if every message would run, and with 1 otherwise. A list can contain
-up to 100,000 ids. To reprocess a duplicate, see txidem forget --help.` + aboutIDs
+Exits with 0 if every message would run, and with 1 otherwise. A list can
+contain up to 100,000 ids. To reprocess a duplicate, see txidem forget --help.` + aboutIDs
 
 func newReplayCheck(a *app) *cobra.Command {
 	var r role

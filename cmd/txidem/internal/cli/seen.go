@@ -10,12 +10,12 @@ import (
 )
 
 const aboutSeen = `Show whether a consumer has processed a message, and print its record. The
-command is read-only. Without --retention, it assumes that records do not expire,
-unless they store their own expiry as in a BabelQueue table.
+command is read-only. Without --retention, it assumes that records do not
+expire, unless they store their own expiry as in a BabelQueue table.
 
 The result is "seen" or "not seen", or the reason why a delivery would be
-rejected, such as "too old" (see txidem replay-check --help). A delivery that has
-not committed yet is "not seen"; use txidem replay-check to detect it.
+rejected, such as "too old" (see txidem replay-check --help). A delivery that
+has not committed yet is "not seen"; use txidem replay-check to detect it.
 
 Exits with 0 if every message was processed, and with 1 otherwise. A list can
 contain up to 100,000 ids.` + aboutIDs

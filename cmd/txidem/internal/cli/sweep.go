@@ -17,9 +17,10 @@ import (
 	"github.com/txidem/txidem-go/txidem"
 )
 
-const aboutSweep = `Delete the expired records of the consumers listed in --retention, and print each
-consumer's cutoff time. A record is deleted once it is older than the retention
-plus a margin of about five minutes. Messages in progress are not affected.
+const aboutSweep = `Delete the expired records of the consumers listed in --retention, and print
+each consumer's cutoff time. A record is deleted once it is older than the
+retention plus a margin of about five minutes. Messages in progress are not
+affected.
 
 Each retention must match the service's Config.Retention. A shorter one deletes
 records that are still needed, so redelivered messages can be processed twice.
