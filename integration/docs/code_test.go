@@ -16,12 +16,16 @@ import (
 	"golang.org/x/tools/go/ast/astutil"
 )
 
+// natsAdapter is resolved through go.work.
+const natsAdapter = "github.com/txidem/txidem-go/contrib/nats"
+
 // knownImports are the packages that a block of declarations can use.
 var knownImports = []string{
 	"bytes", "context", "crypto/sha256", "database/sql", "encoding/json", "errors", "fmt", "log", "log/slog", "net/http", "os",
 	"slices", "strconv", "strings", "testing", "time",
 	"github.com/jackc/pgx/v5", "github.com/jackc/pgx/v5/pgconn", "github.com/jackc/pgx/v5/pgxpool",
 	"github.com/jackc/pgx/v5/stdlib", "github.com/jmoiron/sqlx", "github.com/uptrace/bun", "gorm.io/gorm",
+	"gorm.io/driver/postgres", "github.com/nats-io/nats.go/jetstream", natsAdapter,
 	"github.com/txidem/txidem-go/migrations", "github.com/txidem/txidem-go/txidem",
 	"github.com/txidem/txidem-go/txidem/envelope", "github.com/txidem/txidem-go/txidemtest",
 }
@@ -96,7 +100,7 @@ func withImports(t *testing.T, declarations string) string {
 	t.Helper()
 	header := "package page\n"
 	for _, path := range knownImports {
-		spec := fmt.Sprintf("import %s %q\n", filepath.Base(strings.TrimSuffix(path, "/v5")), path)
+		spec := fmt.Sprintf("import %s %q\n", packageName(path), path)
 		file, err := parser.ParseFile(token.NewFileSet(), "", header+spec+declarations, 0)
 		require.NoError(t, err, "a Go block must be a whole file, top-level declarations or a marked excerpt")
 		if astutil.UsesImport(file, path) {
@@ -104,6 +108,13 @@ func withImports(t *testing.T, declarations string) string {
 		}
 	}
 	return header + declarations
+}
+
+func packageName(path string) string {
+	if path == natsAdapter {
+		return "natstx"
+	}
+	return filepath.Base(strings.TrimSuffix(path, "/v5"))
 }
 
 // requireBuilds compiles a file with this module's dependencies. Unlike go build, go list -export does not link.

@@ -61,3 +61,34 @@ func fences(text string) []fence {
 	}
 	return blocks
 }
+
+// section returns the text between a heading and the next one.
+func section(t *testing.T, page, heading string) string {
+	t.Helper()
+	_, text, found := strings.Cut(readRepoFile(t, page), "# "+heading+"\n")
+	require.True(t, found, "%s has no heading %q", page, heading)
+	text, _, _ = strings.Cut(text, "\n#")
+	return text
+}
+
+// tableRows returns the rows of the one table in text, keyed by column header and without backquotes.
+func tableRows(t *testing.T, text string) []map[string]string {
+	t.Helper()
+	var lines [][]string
+	for line := range strings.Lines(strings.ReplaceAll(text, "`", "")) {
+		if strings.HasPrefix(line, "| ") {
+			lines = append(lines, strings.Split(strings.Trim(line, "| \n"), " | "))
+		}
+	}
+	require.Greater(t, len(lines), 1, "no table")
+	var rows []map[string]string
+	for _, cells := range lines[1:] {
+		require.Len(t, cells, len(lines[0]))
+		row := map[string]string{}
+		for i, header := range lines[0] {
+			row[header] = cells[i]
+		}
+		rows = append(rows, row)
+	}
+	return rows
+}
