@@ -8,23 +8,22 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"github.com/txidem/txidem-go/internal/layout"
 	"github.com/txidem/txidem-go/internal/sqlgen"
 	"github.com/txidem/txidem-go/migrations"
 )
 
-// Age makes every record of a table older by d, as if all its messages had been processed, and all leases begun, that much
-// earlier. It is how a test sees what [txidem.Config.Retention] does: the library goes by the server's clock, which no test
-// can set. cfg names the table, as for [migrations.Apply]. What a message says of its own time stays as it is.
+// Age moves the timestamps of every record in a table back by d, including lease deadlines. Use it to test
+// [txidem.Config.Retention] and lease expiry, which follow the database server's clock. cfg identifies the table, as in
+// [migrations.Apply]. Message times are not changed. An error fails the test immediately.
 func Age(tb testing.TB, pool *pgxpool.Pool, cfg *migrations.Config, d time.Duration) {
 	tb.Helper()
 	if cfg == nil {
 		cfg = &migrations.Config{}
 	}
-	name, from, until := sqlgen.DefaultTable, "processed_at", "lease_until"
-	if cfg.BabelQueue {
-		name, from, until = sqlgen.DefaultBabelQueueTable, "created_at", "expires_at"
-	}
-	table := pgx.Identifier{cmp.Or(cfg.Schema, sqlgen.DefaultSchema), cmp.Or(cfg.Table, name)}.Sanitize()
+	l := layout.OfMigrations(cfg.BabelQueue, cfg.PartitionBy)
+	from, until := l.ProcessedColumn, l.DeadlineColumn
+	table := pgx.Identifier{cmp.Or(cfg.Schema, sqlgen.DefaultSchema), cmp.Or(cfg.Table, l.DefaultTable)}.Sanitize()
 	_, err := pool.Exec(tb.Context(), `UPDATE `+table+` SET `+from+` = `+from+` - make_interval(secs => $1::float8),
 		`+until+` = `+until+` - make_interval(secs => $1::float8)`, d.Seconds())
 	if err != nil {
