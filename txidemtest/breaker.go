@@ -68,15 +68,15 @@ func (b *breaker) undisturbed(ctx context.Context) *leak {
 	case b.one == 0 && b.comesLate(before):
 		return tooEarly()
 	case len(b.clean.sent) == 0:
-		return &leak{what: "a delivery has sent nothing that could be broken", mistake: b.clean.doubled()}
+		return &leak{what: "the delivery sent no statements through the proxy, so no fault can be injected", mistake: b.clean.doubled()}
 	case b.one == 0:
 		return b.firstSkipped(ctx)
 	}
 	if err := s.once(); err != nil {
-		return b.failed(fmt.Errorf("a copy of a processed message: %w", err))
+		return b.failed(fmt.Errorf("redeliver a processed message: %w", err))
 	}
 	if all := b.effects() - before; all != b.one {
-		what := "a copy of a processed message had its effect again, and nothing had disturbed it: "
+		what := "a redelivery duplicated the effect with no fault injected: "
 		return &leak{what: what + b.sum(all), mistake: b.clean.repeated(b.trace.take())}
 	}
 	return nil
@@ -96,7 +96,7 @@ func (b *breaker) gather(s *shot) error {
 }
 
 func tooEarly() *leak {
-	return &leak{what: "a message was acked before it had its effect", mistake: goesOn}
+	return &leak{what: "a message was acked before it took effect", mistake: goesOn}
 }
 
 // lateness is how long is waited for an effect that was not there when its message was acked.
@@ -139,7 +139,7 @@ func (b *breaker) record(ctx context.Context) ([]point, *leak) {
 		if b.comesLate(before) {
 			return nil, tooEarly()
 		}
-		return nil, &leak{what: "a second message was acked without an effect, and nothing had disturbed it", mistake: sharedID}
+		return nil, &leak{what: "a second message was acked without an effect, with no fault injected", mistake: sharedID}
 	}
 	s.mu.Lock()
 	points := append(s.points[pgproxy.ToServer], s.points[pgproxy.ToClient]...)

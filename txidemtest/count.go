@@ -6,7 +6,8 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 )
 
-// Count returns the effects of [Break] as the number that a query returns. It fails tb when the query does not return one.
+// Count returns an effects function for [Break] that runs query. The query must return one integer; otherwise the function
+// fails the test immediately.
 func Count(tb testing.TB, pool *pgxpool.Pool, query string) func() int {
 	tb.Helper()
 	return func() (n int) {

@@ -18,12 +18,12 @@ const (
 	closeLimit    = 5 * time.Second  // for the test's connections to be given back when it has ended
 )
 
-// NewDatabase gives tb a new database with the table of txidem in it, as [migrations.Apply] makes it from cfg, and returns a
-// pool on it. dsn names the server, in a form that pgx takes, with a role that may create databases; what it leaves out
-// comes from PGHOST and the other variables. When tb has ended, the database is dropped. When tb has failed it is kept for a
-// look, and the log says its name.
+// NewDatabase creates a database for the test, runs [migrations.Apply] in it with cfg, and returns a pool connected to it.
+// dsn is a pgx connection string for a role with CREATEDB. Settings that it omits come from PGHOST and the other PG
+// variables.
 //
-// It may be called from parallel tests. What goes wrong fails tb.
+// The database is dropped when the test ends. If the test failed, the database is kept for inspection and its name is
+// logged. NewDatabase is safe to call from parallel tests. An error fails the test immediately.
 func NewDatabase(tb testing.TB, dsn string, cfg *migrations.Config) *pgxpool.Pool {
 	tb.Helper()
 	ctx, cancel := context.WithTimeout(tb.Context(), databaseLimit)
@@ -64,7 +64,7 @@ func once(ctx context.Context, server *pgx.ConnConfig, statement string) error {
 func dropDatabase(tb testing.TB, server *pgx.ConnConfig, name string) {
 	tb.Helper()
 	if tb.Failed() {
-		tb.Logf("txidemtest: database %s on %s is kept for a look; drop it when you have seen enough", name, server.Host)
+		tb.Logf("txidemtest: database %s on %s is kept for inspection; drop it when you are done", name, server.Host)
 		return
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), databaseLimit) // tb's own has ended
@@ -85,6 +85,7 @@ func closePool(tb testing.TB, pool *pgxpool.Pool) {
 	select {
 	case <-closed:
 	case <-time.After(closeLimit):
-		tb.Errorf("txidemtest: connections that the test has not given back to the pool: %d", pool.Stat().AcquiredConns())
+		tb.Errorf("txidemtest: connections not released to the pool: %d; close all rows and transactions "+
+			"before the test ends", pool.Stat().AcquiredConns())
 	}
 }

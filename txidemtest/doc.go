@@ -1,14 +1,14 @@
-// Package txidemtest helps to test what is built on txidem.
+// Package txidemtest provides test helpers for code that uses txidem.
 //
-// [Break] delivers messages to a handler of yours while connections are cut, sessions ended and contexts cancelled under it,
-// and asserts that each message has its effect exactly once. [NewDatabase] gives a test a database of its own,
-// [RequireProcessed] and [RequireNotProcessed] look at the record of a message, and [Age] makes records older.
+// [Break] verifies that a handler takes effect exactly once despite dropped connections, terminated sessions and canceled
+// contexts. [NewDatabase] creates a database for one test. [RequireProcessed] and [RequireNotProcessed] assert the state of
+// a message, and [Age] simulates the passage of time.
 //
 //	func TestLedger(t *testing.T) {
 //		pool := txidemtest.NewDatabase(t, "postgres://localhost", nil)
 //		… // CREATE TABLE charges
 //		txidemtest.Break(t, pool, func(ctx context.Context, pool *pgxpool.Pool, id string) error {
-//			ledger, err := NewLedger(pool) // makes a Guard, and a handler by txidem.Wrap
+//			ledger, err := NewLedger(pool) // calls txidem.New and txidem.Wrap
 //			if err != nil {
 //				return err
 //			}
@@ -16,5 +16,5 @@
 //		}, txidemtest.Count(t, pool, `SELECT count(*) FROM charges`))
 //	}
 //
-// [TestStore] holds a store of your own against the contract of txidem.Store.
+// [TestStore] checks a custom implementation of [txidem.Store].
 package txidemtest

@@ -17,7 +17,7 @@ import (
 	"github.com/txidem/txidem-go/txidemtest"
 )
 
-// Charge is a message, and Ledger the consumer on trial.
+// Charge is the message type of Ledger, the consumer under test.
 type Charge struct {
 	ID      string
 	Account string
@@ -49,7 +49,7 @@ func book(ctx context.Context, tx pgx.Tx, c Charge) error {
 
 var dsn = os.Getenv(dsnVariable)
 
-// openShop returns a pool on a database of the test's own, with the tables of the ledger.
+// openShop creates a test database with the ledger's table.
 func openShop(tb testing.TB) *pgxpool.Pool {
 	tb.Helper()
 	pool := txidemtest.NewDatabase(tb, dsn, nil)
@@ -69,7 +69,7 @@ func openLedger(tb testing.TB) (*pgxpool.Pool, *Ledger) {
 	return pool, ledger
 }
 
-// What is in the func is the body of a test of yours, and its t the *testing.T.
+// In your own test, use the body of the function passed to test, with t as the *testing.T.
 func ExampleBreak() {
 	test(func(t *exampleT) {
 		pool := openShop(t)
@@ -82,10 +82,10 @@ func ExampleBreak() {
 		}, txidemtest.Count(t, pool, `SELECT count(*) FROM charges`))
 	})
 	// Output:
-	// txidemtest.Break: one effect for each message
+	// txidemtest.Break: every message took effect exactly once
 }
 
-// What a mail server, or another service, was told counts as well: any func will do.
+// The effects function can also count effects outside the database. Here Break detects that an email is sent twice.
 func ExampleBreak_mail() {
 	test(func(t *exampleT) {
 		pool := openShop(t)
@@ -96,14 +96,14 @@ func ExampleBreak_mail() {
 				return err
 			}
 			_, err = guard.Process(ctx, id, func(context.Context, pgx.Tx) error {
-				mails++ // no rollback takes it back
+				mails++ // a rollback does not undo this
 				return nil
 			})
 			return err
 		}, func() int { return mails })
 	})
 	// Output:
-	// txidemtest.Break: a message had its effect again: it has added 2, and one effect is 1
+	// txidemtest.Break: a fault duplicated the effect: effects changed by 2, want 1
 }
 
 func ExampleCount() {
@@ -140,7 +140,7 @@ func ExampleRequireProcessed() {
 	// Output:
 }
 
-// A message whose handler fails is not marked: it is to be delivered again.
+// A message is not recorded if its handler fails, so a redelivery runs the handler again.
 func ExampleRequireNotProcessed() {
 	test(func(t *exampleT) {
 		_, ledger := openLedger(t)
@@ -151,7 +151,7 @@ func ExampleRequireNotProcessed() {
 	// nothing to charge
 }
 
-// The ledger remembers a message for 30 days.
+// The ledger's retention is 30 days.
 func ExampleAge() {
 	test(func(t *exampleT) {
 		pool, ledger := openLedger(t)

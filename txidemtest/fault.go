@@ -21,25 +21,25 @@ type fault struct {
 
 // connectionFaults can hit any message.
 var connectionFaults = []fault{
-	{name: "drop before forwarding", says: "the connection broke before %s arrived", strike: always(pgproxy.Drop)},
-	{name: "forward, then cut", says: "the connection broke after %s", strike: always(pgproxy.Cut)},
+	{name: "drop before forwarding", says: "the connection was closed before %s arrived", strike: always(pgproxy.Drop)},
+	{name: "forward, then cut", says: "the connection was closed after %s", strike: always(pgproxy.Cut)},
 	{
-		name: "silence until the context ends", says: "%s, and all after it, was lost until the context had ended",
+		name: "drop traffic until canceled", says: "%s and all later traffic were dropped until the context was done",
 		strike: (*shot).silence,
 	},
-	{name: "delay past the context", says: "%s arrived after the context had ended", strike: (*shot).delay},
-	{name: "pg_terminate_backend", says: "the server ended the session at %s", strike: (*shot).terminate},
+	{name: "delay past the deadline", says: "%s arrived after the context was done", strike: (*shot).delay},
+	{name: "pg_terminate_backend", says: "the session was terminated at %s", strike: (*shot).terminate},
 }
 
 // statementFaults mean something only at a message that has the server carry out a statement.
 var statementFaults = []fault{
-	{name: "refused statement", says: "the server refused %s", strike: always(pgproxy.Refuse)},
-	{name: "copy at the same time", says: "a copy was delivered while %s was on its way", strike: (*shot).copy},
+	{name: "rejected statement", says: "the server rejected %s", strike: always(pgproxy.Refuse)},
+	{name: "concurrent duplicate", says: "a duplicate was delivered while %s was in transit", strike: (*shot).copy},
 }
 
 // abandoned is the fault that takes as long as a copy waits for a delivery in flight. It fires once.
 var abandoned = fault{
-	name: "copy, then failure", says: "a copy was acked while %s was on its way, and then that was lost",
+	name: "duplicate, then failure", says: "a duplicate was acked while %s was in transit, and then the first delivery failed",
 	where: point.inFlight, strike: (*shot).abandon,
 }
 
@@ -79,7 +79,7 @@ func (s *shot) delay(pgproxy.Message) pgproxy.Verdict {
 
 func (s *shot) terminate(m pgproxy.Message) pgproxy.Verdict {
 	if err := s.line.terminate(s.ctx, m.Process); err != nil {
-		s.broken = fmt.Errorf("end a session: %w", err)
+		s.broken = fmt.Errorf("terminate a session: %w", err)
 	}
 	return pgproxy.Pass
 }

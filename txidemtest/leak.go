@@ -62,24 +62,24 @@ func (b *breaker) judge(s *shot, r result) *leak {
 func (b *breaker) compare(s *shot, r result) *leak {
 	switch {
 	case s.broken != nil:
-		return &leak{what: "a fault did not come about: " + s.broken.Error(), final: true}
+		return &leak{what: "could not inject a fault: " + s.broken.Error(), final: true}
 	case errors.Is(r.acked, errNoReturn):
 		return &leak{what: r.acked.Error(), final: true}
 	case errors.Is(r.settled, errLeaked):
-		return &leak{what: "the deliveries have ended, and " + r.settled.Error(), mistake: leftOpen, final: true}
+		return &leak{what: "the deliveries returned but " + r.settled.Error(), mistake: leftOpen, final: true}
 	case r.settled != nil:
 		return &leak{what: r.settled.Error(), final: true}
 	case s.stubborn:
-		return &leak{what: "a delivery went on when its context had ended", mistake: ignoresContext, final: true}
+		return &leak{what: "a delivery kept running after its context was done", mistake: ignoresContext, final: true}
 	case b.more(r.made):
-		return &leak{what: "a message had its effect again: " + b.sum(r.made), mistake: b.clean.doubled()}
+		return &leak{what: "a fault duplicated the effect: " + b.sum(r.made), mistake: b.clean.doubled()}
 	case r.acked != nil:
 		m, _ := b.clean.elsewhere() // of another cause the error knows more
 		return &leak{what: "a message was " + r.acked.Error(), mistake: m, final: true}
 	case r.made != b.one:
 		return &leak{what: "a message was acked without its effect: " + b.sum(r.made), mistake: s.lost()}
 	case r.all != r.made:
-		return &leak{what: "a copy of a processed message had its effect again: " + b.sum(r.all), mistake: b.clean.doubled()}
+		return &leak{what: "a redelivery duplicated the effect: " + b.sum(r.all), mistake: b.clean.doubled()}
 	default:
 		return nil
 	}
@@ -94,12 +94,12 @@ func (b *breaker) more(made int) bool {
 }
 
 func (b *breaker) sum(made int) string {
-	return fmt.Sprintf("it has added %d, and one effect is %d", made, b.one)
+	return fmt.Sprintf("effects changed by %d, want %d", made, b.one)
 }
 
 // failed is the leak of a delivery that had an error without a fault.
 func (b *breaker) failed(err error) *leak {
-	l := &leak{what: "a delivery that nothing had disturbed failed: " + err.Error(), final: true}
+	l := &leak{what: "a delivery failed with no fault injected: " + err.Error(), final: true}
 	switch {
 	case errors.Is(err, errLeaked):
 		l.mistake = leftOpen
@@ -120,7 +120,7 @@ func (b *breaker) firstFailed(ctx context.Context, err error) *leak {
 
 // firstSkipped is the leak of a first delivery that was acked without an effect.
 func (b *breaker) firstSkipped(ctx context.Context) *leak {
-	l := &leak{what: "a message was acked without an effect, and nothing had disturbed it", mistake: uncounted}
+	l := &leak{what: "a message was acked without an effect, with no fault injected", mistake: uncounted}
 	if b.worksOnlyIfProcessed(ctx, b.clean.sent) {
 		l.mistake = expectsProcessed
 	}

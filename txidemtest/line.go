@@ -54,7 +54,7 @@ func newLine(ctx context.Context, given *pgxpool.Pool) (*line, error) {
 	}
 	if err = l.pool.Ping(ctx); err != nil {
 		l.close()
-		return nil, fmt.Errorf("connect without TLS, which the proxy needs to read the messages: %w", err)
+		return nil, fmt.Errorf("connect through the fault proxy (the server must accept connections without TLS): %w", err)
 	}
 	return l, nil
 }
@@ -92,7 +92,7 @@ func (l *line) close() {
 const settleLimit = 10 * time.Second
 
 // errLeaked says what a delivery has left behind.
-var errLeaked = errors.New("left behind")
+var errLeaked = errors.New("leaked resources")
 
 // settle waits until every connection is back in the pool and no session of the line is at work any more. Then nothing can
 // change the database.
@@ -105,13 +105,13 @@ func (l *line) settle(ctx context.Context) error {
 		err := l.direct.QueryRow(ctx, `SELECT count(*) FILTER (WHERE xact_start IS NOT NULL), count(*)
 			FROM pg_stat_activity WHERE application_name = $1::text`, l.name).Scan(&open, &sessions)
 		if err != nil {
-			return fmt.Errorf("look at the sessions: %w", err)
+			return fmt.Errorf("query pg_stat_activity: %w", err)
 		}
 		if acquired == 0 && open == 0 && sessions <= int(stat.TotalConns()) {
 			return nil
 		}
 		if time.Now().After(limit) {
-			return fmt.Errorf("%w: connections not given back to the pool: %d; sessions in a transaction: %d, in all: %d",
+			return fmt.Errorf("%w: connections not released to the pool: %d; sessions in a transaction: %d of %d",
 				errLeaked, acquired, open, sessions)
 		}
 		time.Sleep(time.Millisecond)

@@ -7,27 +7,27 @@ type mistake struct{ cause, next string }
 
 // What there is to do about most of them.
 const (
-	useTx   = "write through the tx that the handler gets"
-	useWrap = "use txidem.Wrap, where effect and record are in one transaction, or Guard.ClaimTx in a transaction of yours"
+	useTx   = "write through the tx passed to the handler"
+	useWrap = "commit the effect and the record together: use txidem.Wrap, or Guard.ClaimTx in your own transaction"
 )
 
 // The mistakes that need no statement to be named.
 var (
 	leftOpen = mistake{
-		"a transaction, rows, or a connection of the pool, that a path of the handler leaves open",
-		"end them on every path: defer tx.Rollback(ctx), defer rows.Close(), defer conn.Release()",
+		"a code path in the handler leaves a transaction, rows or a pool connection open",
+		"release them on every path: defer tx.Rollback(ctx), defer rows.Close(), defer conn.Release()",
 	}
 	ignoresContext = mistake{
-		"a statement was sent with another context than the one that the handler got, such as context.Background()",
-		"hand that ctx to everything that waits",
+		"a statement uses a context that is not derived from the handler's, such as context.Background()",
+		"pass the handler's ctx to every blocking call",
 	}
 	otherPool = mistake{
-		"the delivery did not use the pool that it was given, but the one that Break was called with",
-		"make the Guard, and all that needs a pool, with the one that deliver gets",
+		"the delivery used the pool passed to Break instead of the pool passed to deliver",
+		"build the Guard and the handler's other dependencies from deliver's pool argument",
 	}
 	duplicateIgnored = mistake{
-		"the copy was found to be a duplicate, and the handler has worked on it all the same",
-		"look at what ClaimTx returns, and write nothing when that is txidem.Duplicate",
+		"the claim reported a duplicate, but the handler did its work anyway",
+		"check what ClaimTx returns, and skip the work if it is txidem.Duplicate",
 	}
 	expectsProcessed = mistake{
 		"the handler does its work only if ClaimTx or ClaimSQL returns txidem.Processed, which they never do: " +
@@ -35,46 +35,47 @@ var (
 		"remove the comparison with txidem.Processed, and do the work unless the outcome is txidem.Duplicate",
 	}
 	otherID = mistake{
-		"the copy was claimed as a new message: its id is not the same at each delivery, or the Consumer of the Guard is not",
-		"take the id from the message, and make it where the message is made",
+		"the redelivery was claimed as a new message: the id or the Guard's Consumer changes between deliveries",
+		"generate the id in the producer, read it from the message, and use a fixed Consumer",
 	}
 	sharedID = mistake{
-		"it was taken for a copy of the first: what is its id here is not its own, such as that of an account",
-		"take an id that no other message has",
+		"it was treated as a duplicate of the first: the handler uses an id that messages share, such as an account id",
+		"use an id that is unique to each message",
 	}
 	noGuard = mistake{
-		"no Guard claims the message, and what looks first and writes then lets two copies at once pass",
+		"no Guard claims the message, and checking before writing does not stop concurrent duplicates",
 		useWrap,
 	}
 	emptyID = mistake{
-		"the Guard was given an empty id, and lets such a message pass without a claim",
-		"take the id from the message; with Config.RequireID one without an id is refused",
+		"the Guard received an empty id, so it ran the handler without deduplication",
+		"read the id from the message, and set Config.RequireID to reject empty ids",
 	}
 	goesOn = mistake{
-		"something was still at work when the handler had returned: a goroutine that goes on",
-		useTx + ", and before it returns",
+		"the work is done by a goroutine that outlives the handler",
+		useTx + ", and finish before the handler returns",
 	}
 	uncounted = mistake{
-		"what counts the effects does not see this one, or an error was ignored, be it in a goroutine that uses the tx too late",
-		"compare the effects that Break was given with what the handler writes",
+		"the effects function does not count this effect, or an error was ignored, " +
+			"possibly in a goroutine that uses tx after the handler returns",
+		"compare the effects function with what the handler writes",
 	}
 	swallowed = mistake{
-		"the handler returned nil although something in it had failed: an error was logged or ignored, or a panic recovered",
-		"return the error, so that the message is delivered again",
+		"the handler returned nil although an operation failed: it logged or ignored an error, or recovered a panic",
+		"return the error so that the message is redelivered",
 	}
 	otherMemory = mistake{
-		"a delivery failed, and the next one was acked without the work: something outside of the transaction, such as memory " +
-			"or a cache, had the message down as done",
-		"leave it to the Guard to know which messages are done",
+		"a delivery failed and its redelivery skipped the work: state outside the transaction, " +
+			"such as a map or a cache, already marked the message as processed",
+		"remove that check and rely on the Guard to detect duplicates",
 	}
 	acksInFlight = mistake{
-		"deliver returned nil for txidem.ErrInFlight: another delivery had the message, and failed after that ack",
-		"return that error, and have the message delivered again: txidem.Settle says when",
+		"deliver returned nil for txidem.ErrInFlight, and the delivery in progress failed after that ack",
+		"return the error so that the message is redelivered; txidem.Settle computes the delay",
 	}
 	unseen = mistake{
-		"the effect is in no transaction that was seen: a call, a mail, memory, another database, or " +
-			"a connection that was closed since",
-		useTx + "; what no transaction can hold needs txidem.WrapLease, and may still repeat",
+		"the effect is outside every observed transaction: it may be an API call, an email, in-memory state, " +
+			"or a write to another database or on a connection that is now closed",
+		useTx + "; for effects outside the database use txidem.WrapLease, which is at-least-once",
 	}
 )
 
@@ -150,11 +151,11 @@ func (e evidence) outsideOfClaim(such func(text string) bool) (m mistake, found 
 
 // past is a write that did not go by the pool that the delivery was given.
 func (e evidence) past(write statement) mistake {
-	way := "a connection of its own"
+	way := "a separate connection"
 	if e.borrowed {
-		way = "a pool from outside of the handler, in a variable, a field or a closure"
+		way = "a pool captured in a variable, field or closure"
 	}
-	return mistake{write.String() + " goes by " + way + ", not in the transaction of the claim", useTx}
+	return mistake{write.String() + " runs on " + way + ", outside the claim's transaction", useTx}
 }
 
 // beside is a write by the right pool, but in another transaction than the claim's.
@@ -166,20 +167,20 @@ func (e evidence) beside(write, claim int) mistake {
 	}
 	switch {
 	case open && claim < write:
-		return mistake{text + " goes by the pool, beside the transaction of the claim", useTx}
+		return mistake{text + " runs on the pool, outside the claim's transaction", useTx}
 	case open:
-		return mistake{text + " is committed before the message is remembered", useWrap}
+		return mistake{text + " is committed before the message is recorded", useWrap}
 	case of.marks(): // Remember does not
-		return mistake{text + " comes after the transaction of the claim: from a goroutine that goes on", useTx}
+		return mistake{text + " runs after the claim's transaction, in a goroutine that outlives the handler", useTx}
 	default:
-		return mistake{text + " comes after the message was remembered", useWrap}
+		return mistake{text + " runs after the message is recorded", useWrap}
 	}
 }
 
 // endsTransaction names the statement that does so.
 func endsTransaction(sent []statement) mistake {
 	if i := slices.IndexFunc(sent, statement.ends); i >= 0 {
-		return mistake{sent[i].String() + " ends the transaction that it is in", "leave COMMIT to the Guard; use savepoints"}
+		return mistake{sent[i].String() + " ends the handler's transaction", "let the Guard commit; nest with savepoints"}
 	}
 	return mistake{}
 }

@@ -6,8 +6,8 @@ import (
 	"github.com/txidem/txidem-go/txidem"
 )
 
-// RequireProcessed fails tb, and ends it, unless the message is recorded as processed: its next delivery is a duplicate.
-// store is a [txidem.Guard], for its Consumer, or any other Store.
+// RequireProcessed fails the test immediately unless the message is recorded as processed. store is a [txidem.Guard], which
+// checks the records of its Consumer, or any other [txidem.Store].
 func RequireProcessed(tb testing.TB, store txidem.Store, id string) {
 	tb.Helper()
 	if !seen(tb, store, id) {
@@ -15,9 +15,8 @@ func RequireProcessed(tb testing.TB, store txidem.Store, id string) {
 	}
 }
 
-// RequireNotProcessed fails tb, and ends it, when the message is recorded as processed. It is not when it has never come,
-// when its deliveries have failed, when it was forgotten, and when its record has expired: then its next delivery runs the
-// handler.
+// RequireNotProcessed fails the test immediately if the message is recorded as processed. It passes for a message that was
+// never delivered, whose deliveries all failed, or whose record was forgotten or has expired.
 func RequireNotProcessed(tb testing.TB, store txidem.Store, id string) {
 	tb.Helper()
 	if seen(tb, store, id) {
@@ -29,7 +28,7 @@ func seen(tb testing.TB, store txidem.Store, id string) bool {
 	tb.Helper()
 	found, err := store.Seen(tb.Context(), id)
 	if err != nil {
-		tb.Fatalf("look for message %q: %v", id, err)
+		tb.Fatalf("look up message %q: %v", id, err)
 	}
 	return found
 }

@@ -26,13 +26,13 @@ func returning(ctx context.Context, f func() error) error {
 		select {
 		case err, returned := <-result:
 			if !returned {
-				return fmt.Errorf("%w, but ended its goroutine, as t.FailNow does: have it return an error", errNoReturn)
+				return fmt.Errorf("%w: its goroutine exited, probably through t.FailNow; return an error instead", errNoReturn)
 			}
 			return err
 		case <-ended:
 			ended, late = nil, time.After(returnLimit)
 		case <-late:
-			return fmt.Errorf("%w within %v after its context had ended: have it wait for nothing without ctx",
+			return fmt.Errorf("%w within %v after its context was done: pass ctx to every blocking call",
 				errNoReturn, returnLimit)
 		}
 	}

@@ -21,7 +21,7 @@ func TestReturning(t *testing.T) {
 		defer close(forever)
 		err := returning(ctx, func() error { <-forever; return nil })
 		require.ErrorIs(t, err, errNoReturn)
-		require.ErrorContains(t, err, "within 30s after its context had ended")
+		require.ErrorContains(t, err, "within 30s after its context was done")
 
 		err = returning(ctx, func() error { runtime.Goexit(); return nil })
 		require.ErrorIs(t, err, errNoReturn)

@@ -84,7 +84,7 @@ func (s *shot) mark(m pgproxy.Message, about statement) bool {
 	s.part = about.part()
 	s.struck = fmt.Sprintf("%v (%s %s)", about, m.Direction, m.Name())
 	if m.Direction == pgproxy.ToClient {
-		s.struck = "the answer to " + s.struck
+		s.struck = "the response to " + s.struck
 	}
 	return true
 }

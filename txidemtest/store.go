@@ -11,9 +11,9 @@ import (
 	"github.com/txidem/txidem-go/txidem"
 )
 
-// TestStore asserts what [txidem.WrapSeen] relies on, and for a [txidem.ClaimingStore] what its claims promise. open makes
-// an empty store; it is called once for each subtest, with its t. What happens to a store that loses its server is for tests
-// of your own.
+// TestStore checks that a store meets the contract of [txidem.Store], which [txidem.WrapSeen] relies on. If the store
+// implements [txidem.ClaimingStore], it checks that contract too. open is called once per subtest and must return an empty
+// store. TestStore does not cover outages of the store's server.
 func TestStore(t *testing.T, open func(t *testing.T) txidem.Store) {
 	t.Helper()
 	for name, test := range map[string]func(*storeTest){
@@ -49,19 +49,19 @@ func (t *storeTest) seen(id string, want bool) {
 	got, err := t.store.Seen(t.Context(), id)
 	t.must(fmt.Sprintf("Seen(%q)", id), err)
 	if got != want {
-		t.Errorf("Seen(%q) is %v: it must be %v", id, got, want)
+		t.Errorf("Seen(%q) = %v, want %v", id, got, want)
 	}
 }
 
 func (t *storeTest) remembers() {
 	t.seen("m", false)
 	for range 2 {
-		t.must("Remember, also a second time", t.store.Remember(t.Context(), "m"))
+		t.must("Remember (must be idempotent)", t.store.Remember(t.Context(), "m"))
 		t.seen("m", true)
 		t.seen("n", false)
 	}
 	for range 2 {
-		t.must("Forget, also of an id that is not known", t.store.Forget(t.Context(), "m"))
+		t.must("Forget (must accept an unknown id)", t.store.Forget(t.Context(), "m"))
 		t.seen("m", false)
 	}
 	t.must("Remember after Forget", t.store.Remember(t.Context(), "m"))
@@ -102,7 +102,7 @@ func (t *storeTest) concurrentUse() {
 					t.Errorf("Seen: %v", err)
 				}
 				if err := t.store.Remember(t.Context(), id); err != nil {
-					t.Errorf("Remember by user %d: %v", user, err)
+					t.Errorf("Remember in goroutine %d: %v", user, err)
 				}
 			}
 		})
@@ -118,7 +118,7 @@ func (t *storeTest) claiming() txidem.ClaimingStore {
 	t.Helper()
 	s, ok := t.store.(txidem.ClaimingStore)
 	if !ok {
-		t.Skipf("a %T is no txidem.ClaimingStore, which nothing but claims needs", t.store)
+		t.Skipf("%T does not implement the optional txidem.ClaimingStore", t.store)
 	}
 	return s
 }
@@ -130,20 +130,20 @@ func (t *storeTest) claims() {
 		got, err := s.Claim(t.Context(), "m")
 		t.must("Claim", err)
 		if got != want {
-			t.Fatalf("Claim is %v: it must be %v", got, want)
+			t.Fatalf("Claim = %v, want %v", got, want)
 		}
 	}
 	claim(true)
 	//txidem:ignore only the error is under test
 	if _, err := s.Claim(t.Context(), "m"); !errors.Is(err, txidem.ErrInFlight) {
-		t.Fatalf("Claim of what somebody has claimed: the error is %v, and must be ErrInFlight", err)
+		t.Fatalf("Claim of a claimed id: got error %v, want ErrInFlight", err)
 	}
 	t.must("Release", s.Release(t.Context(), "m"))
 	claim(true)
-	t.must("Remember of what is claimed", s.Remember(t.Context(), "m"))
+	t.must("Remember after Claim", s.Remember(t.Context(), "m"))
 	t.seen("m", true)
 	claim(false)
-	t.must("Release of what was remembered", s.Release(t.Context(), "m"))
+	t.must("Release after Remember", s.Release(t.Context(), "m"))
 	t.seen("m", true)
 	t.must("Forget", s.Forget(t.Context(), "m"))
 	claim(true)
@@ -171,18 +171,18 @@ func (t *storeTest) oneOfManyClaims() {
 		}
 		claimers.Wait()
 		if won != 1 {
-			t.Fatalf("%d of 10 at once have claimed the message: it must be one", won)
+			t.Fatalf("%d of 10 concurrent claims succeeded, want 1", won)
 		}
 	}
 }
 
 func (t *storeTest) releaseIsNoError() {
 	s := t.claiming()
-	t.must("Release of what nobody has claimed", s.Release(t.Context(), "m"))
+	t.must("Release of an unclaimed id", s.Release(t.Context(), "m"))
 	mine, err := s.Claim(t.Context(), "m")
 	t.must("Claim", err)
 	if !mine {
-		t.Fatal("the message must be free")
+		t.Fatal("Claim after Release of an unclaimed id = false, want true")
 	}
 }
 
@@ -192,12 +192,12 @@ func itself(id string) string { return id }
 // succeeded.
 func (t *storeTest) wrapClaim() {
 	s := t.claiming()
-	failed := errors.New("the handler's own")
+	failed := errors.New("handler error")
 	copyOf := func(want error) {
 		t.Helper()
 		err := txidem.WrapClaim(s, itself, func(context.Context, string) error { return failed })(t.Context(), "m")
 		if !errors.Is(err, want) {
-			t.Fatalf("a copy ends in %v: it must be %v", err, want)
+			t.Fatalf("a delivery returned %v, want %v", err, want)
 		}
 	}
 	copyOf(failed)
@@ -205,7 +205,7 @@ func (t *storeTest) wrapClaim() {
 		copyOf(txidem.ErrInFlight)
 		return nil
 	})(t.Context(), "m")
-	t.must("a delivery after one that has failed", err)
+	t.must("redelivery after a failure", err)
 	t.seen("m", true)
 	copyOf(nil)
 }
@@ -223,13 +223,13 @@ func (t *storeTest) oneOfManyCopies() {
 		for range 10 {
 			copies.Go(func() {
 				if err := deliver(t.Context(), fmt.Sprintf("m%d", round)); err != nil && !errors.Is(err, txidem.ErrInFlight) {
-					t.Errorf("a copy: %v", err)
+					t.Errorf("concurrent delivery: %v", err)
 				}
 			})
 		}
 		copies.Wait()
 		if runs.Load() != 1 {
-			t.Fatalf("%d of 10 copies at once have run: it must be one", runs.Load())
+			t.Fatalf("%d of 10 concurrent deliveries ran the handler, want 1", runs.Load())
 		}
 	}
 }

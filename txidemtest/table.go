@@ -78,7 +78,7 @@ func (t *table) String() string {
 		_, _ = fmt.Fprintf(w, "%s\t%d\t%d\t%d\t%d\t%d\t%d\t%d\n", // a Builder takes everything
 			name, r.claim, r.handler, r.commit, r.fired(), r.doubled, r.lost, r.leaked)
 	}
-	_, _ = fmt.Fprintln(w, "faults injected at\tclaim\thandler\tcommit\ttotal\tdoubled\tlost\tleaked")
+	_, _ = fmt.Fprintln(w, "faults injected at\tclaim\thandler\tcommit\ttotal\tduplicated\tlost\tleaked")
 	for _, f := range slices.Concat(connectionFaults, statementFaults, []fault{abandoned}) {
 		if r := t.rows[f.name]; r != nil {
 			line("  "+f.name, *r)
@@ -87,7 +87,7 @@ func (t *table) String() string {
 	line("  all", t.all())
 	_ = w.Flush()
 	if t.missed > 0 {
-		fmt.Fprintf(&text, "faults that did not fire, since a delivery was shorter than the one before: %d\n", t.missed)
+		fmt.Fprintf(&text, "faults skipped because a delivery was shorter than the recorded one: %d\n", t.missed)
 	}
 	return "\n" + strings.TrimRight(text.String(), "\n")
 }

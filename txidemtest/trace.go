@@ -90,10 +90,10 @@ const longest = 72
 // String returns the statement in one line.
 func (s statement) String() string {
 	if s.claims() {
-		return "the claim of the message"
+		return "the message's claim"
 	}
 	if s.looks() {
-		return "the look for the message"
+		return "the lookup of the message's record"
 	}
 	text := []rune(strings.Join(strings.Fields(strings.ReplaceAll(s.text, ownMark, "")), " "))
 	if len(text) > longest {

@@ -20,7 +20,7 @@ var consumerMistakes = map[string]mistake{
 		deliver: func(w *world) deliver {
 			return func(ctx context.Context, _ *pgxpool.Pool, id string) error { return wrap(insert)(ctx, w.pool, id) }
 		},
-		says: []string{"did not use the pool that it was given"},
+		says: []string{"used the pool passed to Break instead"},
 	},
 	"an ack after the deadline": {
 		deliver: func(*world) deliver {
@@ -32,7 +32,7 @@ var consumerMistakes = map[string]mistake{
 				return err
 			}
 		},
-		says: []string{"acked without its effect", "arrived after the context had ended", "returned nil although"},
+		says: []string{"acked without its effect", "arrived after the context was done", "returned nil although"},
 	},
 	"an ack after an error": {
 		deliver: func(*world) deliver {
@@ -44,7 +44,7 @@ var consumerMistakes = map[string]mistake{
 				return err
 			}
 		},
-		says: []string{"acked without its effect", "context had ended", "returned nil although"},
+		says: []string{"acked without its effect", "context was done", "returned nil although"},
 	},
 	"an ack of a message in flight": {
 		deliver: func(*world) deliver {
@@ -56,7 +56,7 @@ var consumerMistakes = map[string]mistake{
 				return err
 			}
 		},
-		says: []string{"acked without its effect", "a copy was acked while `INSERT", "returned nil for txidem.ErrInFlight"},
+		says: []string{"acked without its effect", "a duplicate was acked while `INSERT", "returned nil for txidem.ErrInFlight"},
 	},
 	"a Duplicate that is not looked at": {
 		deliver: func(*world) deliver {
@@ -69,7 +69,7 @@ var consumerMistakes = map[string]mistake{
 				})
 			})
 		},
-		says: []string{"a copy of a processed message had its effect again", "found to be a duplicate", "what ClaimTx returns"},
+		says: []string{"a redelivery duplicated the effect", "the claim reported a duplicate", "what ClaimTx returns"},
 	},
 	"a memory of its own": {
 		deliver: func(*world) deliver {
@@ -81,7 +81,7 @@ var consumerMistakes = map[string]mistake{
 				return wrap(insert)(ctx, pool, id)
 			}
 		},
-		says: []string{"acked without its effect", "the next one was acked without the work", "leave it to the Guard"},
+		says: []string{"acked without its effect", "its redelivery skipped the work", "rely on the Guard"},
 	},
 	"a new id at each delivery": {
 		deliver: func(*world) deliver {
@@ -90,7 +90,7 @@ var consumerMistakes = map[string]mistake{
 				return wrap(insert)(ctx, pool, fmt.Sprint(id, deliveries.Add(1)))
 			}
 		},
-		says: []string{"a copy of a processed message had its effect again", "its id is not the same at each delivery"},
+		says: []string{"a redelivery duplicated the effect", "changes between deliveries"},
 	},
 	"an empty id": {
 		deliver: func(*world) deliver {
@@ -98,7 +98,7 @@ var consumerMistakes = map[string]mistake{
 				return txidem.Wrap(g, func(charge) string { return "" }, insert)(ctx, c)
 			})
 		},
-		says: []string{"had its effect again, and nothing had disturbed it", "an empty id", "Config.RequireID"},
+		says: []string{"duplicated the effect with no fault injected", "an empty id", "Config.RequireID"},
 	},
 	"an empty id in a pipeline": {
 		deliver: func(*world) deliver {
@@ -106,7 +106,7 @@ var consumerMistakes = map[string]mistake{
 				return pipeline(ctx, g, pool, charge{})
 			})
 		},
-		says: []string{"had its effect again, and nothing had disturbed it", "an empty id", "Config.RequireID"},
+		says: []string{"duplicated the effect with no fault injected", "an empty id", "Config.RequireID"},
 	},
 	"an id that messages share": {
 		deliver: func(*world) deliver {
@@ -114,7 +114,7 @@ var consumerMistakes = map[string]mistake{
 				return txidem.Wrap(g, func(charge) string { return "alice" }, insert)(ctx, c)
 			})
 		},
-		says: []string{"a second message was acked without an effect", "taken for a copy of the first"},
+		says: []string{"a second message was acked without an effect", "treated as a duplicate of the first"},
 	},
 	"a test that ends in deliver": {
 		deliver: func(*world) deliver {
@@ -123,7 +123,7 @@ var consumerMistakes = map[string]mistake{
 				return nil
 			}
 		},
-		says:   []string{"nothing had disturbed failed: deliver did not return", "t.FailNow"},
+		says:   []string{"failed with no fault injected: deliver did not return", "t.FailNow"},
 		silent: "cause:",
 	},
 	"an error that stays": {

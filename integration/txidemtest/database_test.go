@@ -92,7 +92,7 @@ func TestNewDatabaseFindsALostConnection(t *testing.T) {
 	require.NoError(t, err)
 	name := conn.Conn().Config().Database
 	s.end()
-	require.Contains(t, s.said, "not given back to the pool: 1")
+	require.Contains(t, s.said, "not released to the pool: 1")
 	conn.Release()
 	_, err = testdb.New(t).Pool(t).Exec(t.Context(), "DROP DATABASE "+name+" WITH (FORCE)")
 	require.NoError(t, err)

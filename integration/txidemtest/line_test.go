@@ -73,7 +73,7 @@ func TestBreakWithoutAPool(t *testing.T) {
 	t.Parallel()
 	r := &recorder{TB: t}
 	txidemtest.Break(r, nil, wrap(insert), func() int { return 0 })
-	require.Equal(t, []string{"txidemtest.Break: the pool, deliver or effects is nil: it needs all of them"}, r.failed)
+	require.Equal(t, []string{"txidemtest.Break: pool, deliver and effects must not be nil"}, r.failed)
 }
 
 // In the simple protocol a statement is one message, and BEGIN and the claim are one together: what a handler does wrong is
@@ -91,5 +91,5 @@ func TestBreakInTheSimpleProtocol(t *testing.T) {
 			return err
 		})(ctx, given, id)
 	}, txidemtest.Count(t, pool, countCharges))
-	require.Contains(t, strings.Join(r.failed, ""), "goes by the pool, beside the transaction of the claim")
+	require.Contains(t, strings.Join(r.failed, ""), "runs on the pool, outside the claim's transaction")
 }

@@ -85,7 +85,7 @@ var handlerMistakes = map[string]mistake{
 				return err
 			})
 		},
-		says: []string{"a message had its effect again", "`SELECT charge($1)` goes by a pool from outside", "write through the tx"},
+		says: []string{"a fault duplicated the effect", "`SELECT charge($1)` runs on a pool captured", "write through the tx"},
 	},
 	"the pool beside the transaction": {
 		deliver: func(*world) deliver {
@@ -96,7 +96,7 @@ var handlerMistakes = map[string]mistake{
 				})(ctx, pool, id)
 			}
 		},
-		says: []string{"a message had its effect again", "goes by the pool, beside the transaction of the claim"},
+		says: []string{"a fault duplicated the effect", "runs on the pool, outside the claim's transaction"},
 	},
 	"a connection of its own": {
 		deliver: func(w *world) deliver {
@@ -114,7 +114,7 @@ var handlerMistakes = map[string]mistake{
 				return err
 			})
 		},
-		says: []string{"a message had its effect again", "goes by a connection of its own"},
+		says: []string{"a fault duplicated the effect", "runs on a separate connection"},
 	},
 	"an error that is only logged": {
 		deliver: func(*world) deliver {
@@ -124,7 +124,7 @@ var handlerMistakes = map[string]mistake{
 				return nil
 			})
 		},
-		says: []string{"acked without its effect", "the server refused `INSERT INTO charges", "returned nil although"},
+		says: []string{"acked without its effect", "the server rejected `INSERT INTO charges", "returned nil although"},
 	},
 	"a hidden COMMIT": {
 		deliver: func(*world) deliver {
@@ -133,7 +133,7 @@ var handlerMistakes = map[string]mistake{
 				return err
 			})
 		},
-		says: []string{"nothing had disturbed failed", "ended by a statement of the handler", "ends the transaction that it is in"},
+		says: []string{"failed with no fault injected", "ended by a statement of the handler", "ends the handler's transaction"},
 	},
 	"a COMMIT by the connection": {
 		deliver: func(*world) deliver {
@@ -142,7 +142,7 @@ var handlerMistakes = map[string]mistake{
 				return err
 			})
 		},
-		says: []string{"nothing had disturbed failed", "`COMMIT` ends the transaction that it is in"},
+		says: []string{"failed with no fault injected", "`COMMIT` ends the handler's transaction"},
 	},
 	"a goroutine that writes after the ack": {
 		deliver: func(w *world) deliver {
@@ -152,7 +152,7 @@ var handlerMistakes = map[string]mistake{
 			})
 		},
 		effects: (*world).chargesThenLateWrites,
-		says:    []string{"acked before it had its effect", "a goroutine that goes on"},
+		says:    []string{"acked before it took effect", "a goroutine that outlives the handler"},
 	},
 	"a goroutine that writes after the commit": {
 		deliver: func(*world) deliver {
@@ -165,7 +165,7 @@ var handlerMistakes = map[string]mistake{
 				})(ctx, pool, id)
 			}
 		},
-		says: []string{"comes after the transaction of the claim", "a goroutine that goes on"},
+		says: []string{"runs after the claim's transaction", "a goroutine that outlives the handler"},
 	},
 	"a mail before the transaction": {
 		deliver: func(w *world) deliver {
@@ -175,7 +175,7 @@ var handlerMistakes = map[string]mistake{
 			})
 		},
 		effects: (*world).mails,
-		says:    []string{"had its effect again", "the effect is in no transaction that was seen", "txidem.WrapLease"},
+		says:    []string{"duplicated the effect", "the effect is outside every observed transaction", "txidem.WrapLease"},
 	},
 	"remembered after the work": {
 		deliver: func(*world) deliver {
@@ -186,7 +186,7 @@ var handlerMistakes = map[string]mistake{
 				return remember()
 			})
 		},
-		says: []string{"had its effect again", "is committed before the message is remembered", "txidem.Wrap"},
+		says: []string{"duplicated the effect", "is committed before the message is recorded", "txidem.Wrap"},
 	},
 	"remembered before the work": {
 		deliver: func(*world) deliver {
@@ -197,7 +197,7 @@ var handlerMistakes = map[string]mistake{
 				return work()
 			})
 		},
-		says: []string{"comes after the message was remembered", "txidem.Wrap"},
+		says: []string{"runs after the message is recorded", "txidem.Wrap"},
 	},
 	"a look before the write": {
 		deliver: func(*world) deliver {
@@ -212,18 +212,18 @@ var handlerMistakes = map[string]mistake{
 				})
 			}
 		},
-		says: []string{"a copy was delivered while", "no Guard claims the message", "txidem.Wrap"},
+		says: []string{"a duplicate was delivered while", "no Guard claims the message", "txidem.Wrap"},
 	},
 	"effects that nobody counts": {
 		deliver: func(*world) deliver { return wrap(insert) },
 		effects: (*world).mails,
-		says:    []string{"without an effect, and nothing had disturbed it", "compare the effects"},
+		says:    []string{"without an effect, with no fault injected", "compare the effects"},
 	},
 	"another context": {
 		deliver: func(*world) deliver {
 			return wrap(func(_ context.Context, tx pgx.Tx, c charge) error { return insert(context.Background(), tx, c) })
 		},
-		says: []string{"went on when its context had ended", "`INSERT INTO charges", "context.Background()"},
+		says: []string{"kept running after its context was done", "`INSERT INTO charges", "context.Background()"},
 	},
 	"a transaction that is left open": {
 		deliver: func(w *world) deliver {
@@ -242,7 +242,7 @@ var handlerMistakes = map[string]mistake{
 				return tx.Commit(ctx)
 			})
 		},
-		says: []string{"not given back to the pool: 1", "defer tx.Rollback"},
+		says: []string{"not released to the pool: 1", "defer tx.Rollback"},
 	},
 }
 

@@ -157,7 +157,7 @@ func TestBreakReachesCommit(t *testing.T) {
 	r := &recorder{TB: t}
 	txidemtest.Break(r, pool, deliver, txidemtest.Count(t, pool, countCharges))
 	require.Empty(t, r.failed)
-	require.Regexp(t, `refused statement +\d+ +\d+ +1 `, strings.Join(r.logged, "\n"))
+	require.Regexp(t, `rejected statement +\d+ +\d+ +1 `, strings.Join(r.logged, "\n"))
 }
 
 func statements(ctx context.Context, tx pgx.Tx, c charge) error {

@@ -32,7 +32,7 @@ func TestBreak(t *testing.T) {
 		says    string
 	}{
 		"plain":         {func(p *pgxpool.Pool, _ *txidem.Guard) Handler { return Plain(p) }, "no Guard claims the message"},
-		"seen-set":      {SeenSet, "is committed before the message is remembered"},
+		"seen-set":      {SeenSet, "is committed before the message is recorded"},
 		"transactional": {func(_ *pgxpool.Pool, g *txidem.Guard) Handler { return Transactional(g) }, ""},
 	}
 	for name, tt := range tests {
