@@ -1,4 +1,5 @@
-// Command payments shows what txidem is for. See -help and the README beside it.
+// Command payments demonstrates exactly-once charges while worker processes are killed. See the README, or run it with
+// -help.
 package main
 
 import (
@@ -89,11 +90,10 @@ func report(results []demo.Result) int {
 	fmt.Println("ok: the transactional handler charged every message exactly once")
 	for _, r := range results {
 		if r.Mode == worker.Transactional {
-			fmt.Printf("ok: every charge has its receipt, and a second one only where a worker was killed between the mail "+
-				"and its record (%d times)\n", r.Receipts.Twice)
+			fmt.Printf("ok: every charge has a receipt; %d were sent again after a worker was killed\n", r.Receipts.Twice)
 		}
 		if r.Replay.Refused > 0 {
-			fmt.Printf("ok: replayed after their retention, %d deliveries were refused and none was charged again\n",
+			fmt.Printf("ok: %d deliveries replayed after the retention were rejected, none charged\n",
 				r.Replay.Refused)
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"net/url"
 	"os"
 	"os/exec"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -58,37 +59,34 @@ func output(t *testing.T, args ...string) (stdout, stderr string, status int) {
 	return out.String(), complaints.String(), cmd.ProcessState.ExitCode()
 }
 
-// row returns the numbers that the first table has in the row with the given title.
-func row(t *testing.T, tables, title string) map[string]int {
+// chargeCounts returns one handler's counts from the table of charges. title is the last word of the handler's heading.
+func chargeCounts(t *testing.T, tables, title string) map[string]int {
 	t.Helper()
-	return numbers(t, tables, title, "messages", "deliveries", "killed", "after commit", "charges", "twice", "lost")
+	return column(t, tables, "CHARGES", title, "messages", "deliveries", "killed", "after commit", "charges", "twice", "lost")
 }
 
-// mailRow is row for the second table.
-func mailRow(t *testing.T, tables, title string) map[string]int {
+// receiptCounts returns one handler's counts from the table of receipts.
+func receiptCounts(t *testing.T, tables, title string) map[string]int {
 	t.Helper()
-	_, second, found := strings.Cut(tables, "receipts mailed")
-	require.True(t, found, tables)
-	return numbers(t, second, title, "mailed", "lost", "twice", "killed")
+	return column(t, tables, "EMAIL RECEIPTS", title, "mailed", "twice", "killed", "lost")
 }
 
-func numbers(t *testing.T, table, title string, names ...string) map[string]int {
+// column reads the first rows of a table's column, and returns them under the given names.
+func column(t *testing.T, tables, table, title string, names ...string) map[string]int {
 	t.Helper()
-	for line := range strings.Lines(table) {
-		rest, found := strings.CutPrefix(strings.TrimSpace(line), title)
-		if !found {
-			continue
-		}
-		numbers := map[string]int{}
-		for i, name := range names {
-			n, err := strconv.Atoi(strings.Fields(rest)[i])
-			require.NoError(t, err, line)
-			numbers[name] = n
-		}
-		return numbers
+	_, text, _ := strings.Cut(tables, table)
+	lines := strings.Split(text, "\n")
+	titles := strings.Fields(lines[0])
+	require.Contains(t, titles, title, tables)
+	fromRight := len(titles) - slices.Index(titles, title)
+	numbers := map[string]int{}
+	for i, name := range names {
+		cells := strings.Fields(lines[1+i])
+		n, err := strconv.Atoi(cells[len(cells)-fromRight])
+		require.NoError(t, err, lines[1+i])
+		numbers[name] = n
 	}
-	t.Fatalf("no row %q in:\n%s", title, table)
-	return nil
+	return numbers
 }
 
 func TestThreeHandlersUnderKills(t *testing.T) {
@@ -107,8 +105,8 @@ func TestThreeHandlersUnderKills(t *testing.T) {
 	assert.Contains(t, stdout, "seed:   11 (-seed 11 ")
 	assert.Contains(t, stdout, "exactly once")
 
-	for _, title := range []string{"no dedupe", "seen-set (WrapSeen)", "transaction (Wrap)"} {
-		r := row(t, stdout, title)
+	for _, title := range []string{"deduplication", "(WrapSeen)", "(Wrap)"} {
+		r := chargeCounts(t, stdout, title)
 		assert.Equal(t, messages, r["messages"], title)
 		assert.Equal(t, kills, r["killed"], title)
 		assert.LessOrEqual(t, r["after commit"], kills, title)
@@ -116,18 +114,18 @@ func TestThreeHandlersUnderKills(t *testing.T) {
 		assert.GreaterOrEqual(t, r["deliveries"], published+r["after commit"], "%s: such a message is delivered again", title)
 		assert.Zero(t, r["lost"], title)
 	}
-	plain := row(t, stdout, "no dedupe")
+	plain := chargeCounts(t, stdout, "deduplication")
 	assert.GreaterOrEqual(t, plain["twice"], published-messages, "every copy is charged")
 	assert.GreaterOrEqual(t, plain["charges"], published+plain["after commit"], "a kill after the COMMIT charges again")
-	transactional := row(t, stdout, "transaction (Wrap)")
+	transactional := chargeCounts(t, stdout, "(Wrap)")
 	assert.Equal(t, messages, transactional["charges"])
 	assert.Zero(t, transactional["twice"])
 
-	for _, title := range []string{"no dedupe", "seen-set (WrapSeen)", "lease (WrapLease)"} {
-		assert.Zero(t, mailRow(t, stdout, title)["lost"], title)
+	for _, title := range []string{"deduplication", "(WrapSeen)", "(WrapLease)"} {
+		assert.Zero(t, receiptCounts(t, stdout, title)["lost"], title)
 	}
-	assert.GreaterOrEqual(t, mailRow(t, stdout, "no dedupe")["mailed"], published, "every copy is mailed")
-	leased := mailRow(t, stdout, "lease (WrapLease)")
+	assert.GreaterOrEqual(t, receiptCounts(t, stdout, "deduplication")["mailed"], published, "every copy is mailed")
+	leased := receiptCounts(t, stdout, "(WrapLease)")
 	assert.Equal(t, leased["killed"], leased["twice"], "nothing but a kill mails again")
 	assert.LessOrEqual(t, leased["mailed"], messages+kills)
 }
@@ -136,8 +134,8 @@ func TestWithoutKills(t *testing.T) {
 	t.Parallel()
 	stdout, stderr, status := output(t, "-messages", "20", "-workers", "1", "-kills", "0")
 	require.Equal(t, exitOK, status, "%s%s", stdout, stderr)
-	assert.Zero(t, row(t, stdout, "transaction (Wrap)")["killed"])
-	assert.Equal(t, 20, mailRow(t, stdout, "lease (WrapLease)")["mailed"])
+	assert.Zero(t, chargeCounts(t, stdout, "(Wrap)")["killed"])
+	assert.Equal(t, 20, receiptCounts(t, stdout, "(WrapLease)")["mailed"])
 }
 
 // TestOtherBrokers is a small run with each broker that the other tests do not use.
@@ -156,7 +154,7 @@ func TestOtherBrokers(t *testing.T) {
 			stdout, stderr, status := output(t,
 				"-broker", name, "-messages", "20", "-workers", "2", "-kills", "2", "-seed", "11")
 			require.Equal(t, exitOK, status, "%s%s", stdout, stderr)
-			transactional := row(t, stdout, "transaction (Wrap)")
+			transactional := chargeCounts(t, stdout, "(Wrap)")
 			assert.Equal(t, 20, transactional["charges"])
 			assert.Equal(t, 2, transactional["killed"])
 		})

@@ -12,11 +12,13 @@ import (
 	"github.com/txidem/txidem-go/examples/payments/internal/demo"
 )
 
-const usage = `A stream of payments is worked three times while worker processes are killed: by a handler without
-deduplication, by a seen-set, and by txidem's transaction. After each charge a receipt is mailed: with the transaction, under
-a lease. Two tables at the end say who charged and who mailed twice.
-The exit status is 0 when the transactional handler charged every message exactly once and every receipt was mailed, 1 when
-not, and 2 when the demo could not be run to its end.
+const usage = `Processes a queue of payments while killing worker processes, once with each of
+three handlers: no deduplication, a seen-set (txidem.WrapSeen) and a transaction
+(txidem.Wrap). Each charge is followed by an email receipt, which the third
+handler sends under a lease. Prints the duplicate and lost charges and receipts.
+
+Exit status: 0 if the transactional handler passed every check, 1 if it did not,
+2 if the demo could not run, 130 if it was interrupted.
 
 usage: payments [flags]
 
@@ -44,14 +46,14 @@ func parseOptions(args []string, output io.Writer) (demo.Config, error) {
 
 // define sets the flags up to change cfg.
 func define(flags *flag.FlagSet, cfg *demo.Config) {
-	flags.StringVar((*string)(&cfg.Broker), "broker", string(broker.Default), "the `broker` to use: "+broker.Names())
+	flags.StringVar((*string)(&cfg.Broker), "broker", string(broker.Default), "message `broker`: "+broker.Names())
 	flags.IntVar(&cfg.Messages, "messages", 1000,
-		"how many different `messages` to publish; about one in eight is published twice")
-	flags.IntVar(&cfg.Workers, "workers", 4, "how many worker `processes` work at a time")
-	flags.IntVar(&cfg.Kills, "kills", 20, "how many `workers` to kill in each of the three runs")
+		"`number` of distinct messages; about one in eight is published twice")
+	flags.IntVar(&cfg.Workers, "workers", 4, "`number` of concurrent worker processes")
+	flags.IntVar(&cfg.Kills, "kills", 20, "`number` of workers to kill in each of the three runs")
 	flags.StringVar(&cfg.DSN, "dsn", "",
-		"the PostgreSQL to use, as a `URL`; schemas are made in it and dropped at the end (default: one is found or started)")
-	flags.Func("seed", "the `number` that messages, copies and kills are drawn from (default: a new one each time)",
+		"PostgreSQL connection `URL`; the demo creates and drops its own schemas (default: find or start a server)")
+	flags.Func("seed", "`number` that seeds the messages, duplicates and kills (default: random)",
 		func(text string) (err error) {
 			cfg.Seed, err = strconv.ParseUint(text, 10, 64)
 			return err
@@ -60,7 +62,7 @@ func define(flags *flag.FlagSet, cfg *demo.Config) {
 
 func check(cfg demo.Config, rest []string) error {
 	if len(rest) > 0 {
-		return errors.New("there are only flags, but found " + strconv.Quote(rest[0]))
+		return errors.New("unexpected argument " + strconv.Quote(rest[0]))
 	}
 	return cfg.Validate()
 }

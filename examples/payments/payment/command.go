@@ -10,23 +10,23 @@ import (
 	"github.com/txidem/txidem-go/txidem/envelope"
 )
 
-// Job is the job of the messages that command a charge, and Queue the logical queue they are sent to.
+// The job name and the logical queue of charge commands.
 const (
 	Job   = "urn:babel:payments:charge"
 	Queue = "payments"
 )
 
-// ErrBadCommand says that a message does not command a charge. Every delivery of it fails in the same way: it is permanent.
+// ErrBadCommand is the permanent error for a message that is not a valid charge command.
 var ErrBadCommand = txidem.Permanent(errors.New("payment: not a charge command"))
 
 // Command orders one charge.
 type Command struct {
-	MessageID   string `json:"-"`            // travels as meta.id
-	Account     string `json:"account"`      // who pays
-	AmountCents int64  `json:"amount_cents"` // how much
+	MessageID   string `json:"-"`            // sent as meta.id
+	Account     string `json:"account"`      // the account to charge
+	AmountCents int64  `json:"amount_cents"` // must be positive
 }
 
-// ParseCommand reads the command that msg carries. Its error is ErrBadCommand.
+// ParseCommand decodes the command in msg. Every error that it returns matches ErrBadCommand.
 func ParseCommand(msg envelope.Envelope) (Command, error) {
 	if msg.Job != Job {
 		return Command{}, fmt.Errorf("%w: its job is %q", ErrBadCommand, msg.Job)
@@ -41,8 +41,7 @@ func ParseCommand(msg envelope.Envelope) (Command, error) {
 	return cmd, nil
 }
 
-// Encode returns the canonical envelope of the command. A producer that sends a message again, because it does not know
-// whether the first try arrived, sends the same bytes.
+// Encode returns the command as a canonical envelope. A producer that retries a publish should resend the same bytes.
 func (c Command) Encode(traceID string, created time.Time) ([]byte, error) {
 	data, err := json.Marshal(c)
 	if err != nil {

@@ -1,5 +1,5 @@
-// Package payment charges accounts and mails receipts. It is the part of this example to copy from: the business code of a
-// consumer, and the ways to run it.
+// Package payment contains the demo's business logic, which charges accounts and emails receipts, and the handlers that wrap
+// it with txidem. Use it as a starting point for your own consumer.
 package payment
 
 import (
@@ -13,8 +13,8 @@ import (
 	"github.com/txidem/txidem-go/txidem/envelope"
 )
 
-// Handler processes one message. The delivery is acked when it returns nil; its error decides whether the delivery is made
-// again or given up.
+// Handler processes one message. A nil result acks the delivery. An error causes a retry, or dead-letters the message if it
+// is permanent.
 type Handler = func(ctx context.Context, msg envelope.Envelope) error
 
 // Plain charges without deduplication: every delivery of a message charges again.
@@ -24,36 +24,36 @@ func Plain(pool *pgxpool.Pool) Handler {
 	}
 }
 
-// SeenSet charges, and remembers the message afterwards. A worker that dies in between charges again, and so do two
-// workers that hold copies of one message at the same time.
+// SeenSet charges and then records the message id. It charges twice if a worker crashes between the two steps, or if two
+// workers receive the same message concurrently.
 func SeenSet(pool *pgxpool.Pool, guard *txidem.Guard) Handler {
 	return txidem.WrapSeen(guard, envelope.Envelope.ID, Plain(pool))
 }
 
-// Transactional charges exactly once: the charge and the record of the message are committed together. A message that is
-// older than the guard's retention is refused, since its record may have expired.
+// Transactional charges exactly once, because the charge and the message's record commit in one transaction. It rejects
+// messages older than the guard's retention, whose records may have expired.
 func Transactional(guard *txidem.Guard) Handler {
 	return txidem.Wrap(guard, envelope.Envelope.ID, Charge, txidem.TimeOf(envelope.Envelope.CreatedAt))
 }
 
-// leaseTime is how long the receipt of a worker that died has to wait. A service would take half a minute.
+// leaseTime is how long a crashed worker delays a receipt. About 30 seconds suits a real service.
 const leaseTime = 5 * time.Second
 
-// Receipts mails under a lease, since no transaction can hold a mail: of two workers that hold copies of one message one
-// mails. The mail is sent again only when that worker dies, or loses the database, between the mail and its record. The
-// guard is not that of the charges: a message counts once for each Consumer.
+// Receipts sends email under a lease, because email cannot be part of a transaction. Only one of several concurrent
+// deliveries sends it. It is sent again if that worker crashes or loses the database before recording success. Messages are
+// deduplicated per Consumer, so guard must have a different Consumer than the guard for charges.
 func Receipts(guard *txidem.Guard, mail Handler) Handler {
 	leased := func(ctx context.Context, _ *txidem.Lease, msg envelope.Envelope) error { return mail(ctx, msg) }
 	return txidem.WrapLease(guard, leaseTime, envelope.Envelope.ID, leased, txidem.TimeOf(envelope.Envelope.CreatedAt))
 }
 
-// SeenReceipts mails, and remembers the message afterwards: two workers that hold copies of it both mail.
+// SeenReceipts sends email and then records the message id. Concurrent deliveries of a message each send one.
 func SeenReceipts(guard *txidem.Guard, mail Handler) Handler {
 	return txidem.WrapSeen(guard, envelope.Envelope.ID, mail)
 }
 
-// InTurn has each handler run when the one before it has succeeded. After an error all of them are delivered the message
-// again, and those that have a guard know what they have done.
+// InTurn runs handlers in order and stops at the first error. A redelivery starts from the first handler again, and guarded
+// handlers skip a message that they have already processed.
 func InTurn(handlers ...Handler) Handler {
 	return func(ctx context.Context, msg envelope.Envelope) error {
 		for _, handle := range handlers {

@@ -18,12 +18,12 @@ type Mailer struct {
 	From   string // the sender's address
 }
 
-// receipt is the same text each time it is made for a message. Its Message-ID is how the receiving side tells a repetition.
-// Ids that are no UUIDs may have to be encoded for it.
+// receipt is the email template. Its Message-ID is derived from the message id, so the recipient can detect duplicates. Ids
+// other than UUIDs may need encoding.
 const receipt = "From: %s\r\nTo: %s\r\nDate: %s\r\nMessage-ID: <%s@shop.example>\r\nSubject: Your receipt\r\n\r\n" +
 	"We have charged you %d.%02d.\r\n"
 
-// Receipt mails the customer a receipt for the charge that msg commands.
+// Receipt emails the customer a receipt for the charge in msg.
 func (m Mailer) Receipt(ctx context.Context, msg envelope.Envelope) error {
 	cmd, err := ParseCommand(msg)
 	if err != nil {
@@ -34,7 +34,7 @@ func (m Mailer) Receipt(ctx context.Context, msg envelope.Envelope) error {
 		cmd.AmountCents/100, cmd.AmountCents%100))
 }
 
-// send returns nil when the server has taken the mail. It gives up when ctx ends.
+// send returns nil once the server has accepted the email. Canceling ctx aborts it.
 func (m Mailer) send(ctx context.Context, to, text string) error {
 	conn, err := new(net.Dialer).DialContext(ctx, "tcp", m.Server)
 	if err != nil {
@@ -46,6 +46,6 @@ func (m Mailer) send(ctx context.Context, to, text string) error {
 	if err := client.SendMail(m.From, []string{to}, strings.NewReader(text)); err != nil {
 		return err
 	}
-	_ = client.Quit() // a courtesy: the mail is on its way
+	_ = client.Quit() // the server has already accepted the email
 	return nil
 }

@@ -6,9 +6,8 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 )
 
-// CreateTables makes the tables of this package in the schema that comes first in the pool's search_path. Nothing in
-// them keeps a message from being charged twice: a service would do well to add a unique constraint, but here it is the
-// handlers that are on trial.
+// CreateTables creates this package's tables in the first schema of the pool's search_path. They deliberately have no unique
+// constraint on message_id, so that duplicate charges are visible. A real service should add one.
 func CreateTables(ctx context.Context, pool *pgxpool.Pool) error {
 	_, err := pool.Exec(ctx, `
 		CREATE TABLE charges (

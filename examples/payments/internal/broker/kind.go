@@ -25,10 +25,10 @@ var kinds = map[Kind]struct {
 	start   func(context.Context) (Broker, error)
 	consume func(context.Context, Queue, payment.Handler) error
 }{
-	"nats":     {"NATS JetStream, inside this program", startNATS, consumeNATS},
-	"rabbitmq": {"RabbitMQ, started for this", startRabbitMQ, consumeRabbitMQ},
-	"kafka":    {"kfake, inside this program: it speaks Kafka's protocol", startKafka, consumeKafka},
-	"redis":    {"Redis, started for this", startRedis, consumeRedis},
+	"nats":     {"NATS JetStream (in-process)", startNATS, consumeNATS},
+	"rabbitmq": {"RabbitMQ (temporary server)", startRabbitMQ, consumeRabbitMQ},
+	"kafka":    {"kfake (in-process Kafka emulator)", startKafka, consumeKafka},
+	"redis":    {"Redis (temporary server)", startRedis, consumeRedis},
 }
 
 // Names returns what there is to choose from.

@@ -65,7 +65,7 @@ func (b *rabbitBroker) Fill(ctx context.Context, queue string, bodies [][]byte) 
 	}
 	for _, c := range confirmed {
 		if ok, err := c.WaitContext(ctx); err != nil || !ok {
-			return errors.Join(err, errors.New("a message is not confirmed"))
+			return errors.Join(err, errors.New("the broker did not confirm a published message"))
 		}
 	}
 	return nil

@@ -55,7 +55,7 @@ func (n *rabbitNode) messages(ctx context.Context) (int, error) {
 			return strconv.Atoi(value)
 		}
 	}
-	return 0, errors.New("the Prometheus plugin does not tell rabbitmq_queue_messages")
+	return 0, errors.New("the Prometheus plugin does not report rabbitmq_queue_messages")
 }
 
 func (n *rabbitNode) stop() error {

@@ -63,7 +63,7 @@ func (d *demo) announce() error {
 	copies := len(d.plan.Order) - len(d.plan.Commands)
 	_, err := fmt.Fprintf(d.config.Out, `server: %s
 broker: %s
-seed:   %d (-seed %[3]d draws the same messages, copies and kills)
+seed:   %d (-seed %[3]d repeats the messages, duplicates and kills)
 work:   %[4]d messages, %d of them published twice; %d workers, %d kills in each of three runs
 `, d.database.line, d.config.Broker.Title(), d.config.Seed, d.config.Messages, copies, d.config.Workers, d.config.Kills)
 	return err

@@ -50,13 +50,13 @@ func (r Result) exactlyOnce() error {
 	case r.Charges != r.Messages:
 		return fmt.Errorf("the transactional handler made %d charges for %d messages", r.Charges, r.Messages)
 	case r.Unbalanced != 0:
-		return fmt.Errorf("the ledger of the transactional handler does not balance: %d charges are off", r.Unbalanced)
+		return fmt.Errorf("the transactional handler's ledger does not balance for %d charges", r.Unbalanced)
 	case r.Overcharged != 0:
-		return fmt.Errorf("the ledger of the transactional handler is off by %s from what was ordered", cents(r.Overcharged))
+		return fmt.Errorf("the transactional handler's total differs from the amount ordered by %s", cents(r.Overcharged))
 	case r.Receipts.Lost != 0:
 		return fmt.Errorf("%d charges have no receipt", r.Receipts.Lost)
 	case r.Receipts.Twice != r.Receipts.Killed:
-		return fmt.Errorf("%d receipts were mailed twice, and a worker was killed only for %d of them", r.Receipts.Twice,
+		return fmt.Errorf("%d receipts were sent more than once, but killed workers explain only %d", r.Receipts.Twice,
 			r.Receipts.Killed)
 	case r.Replay.Charged != 0:
 		return fmt.Errorf("the transactional handler charged %d messages again after their retention", r.Replay.Charged)

@@ -32,7 +32,7 @@ func TestVerdict(t *testing.T) {
 		"unbalanced":      {func(r *Result) { r.Unbalanced = 1 }, "does not balance"},
 		"wrong amount":    {func(r *Result) { r.Overcharged = -5 }, "-0.05"},
 		"no receipt":      {func(r *Result) { r.Receipts.Lost = 2 }, "2 charges have no receipt"},
-		"mails doubled":   {func(r *Result) { r.Receipts.Twice = 4 }, "4 receipts were mailed twice"},
+		"mails doubled":   {func(r *Result) { r.Receipts.Twice = 4 }, "4 receipts were sent more than once"},
 		"did not run":     {func(r *Result) { r.Mode = worker.SeenSet }, "did not run"},
 	}
 	for name, tt := range tests {
@@ -63,11 +63,24 @@ func TestWriteTables(t *testing.T) {
 	r := good()
 	r.Overcharged, r.Unbalanced = 1250, 1
 	require.NoError(t, WriteTables(&b, []Result{r}))
-	lines := strings.Split(b.String(), "\n")
-	assert.Equal(t, "messages deliveries workers killed between COMMIT and ack charges charged twice lost overcharged ledger",
-		strings.Join(strings.Fields(lines[0]), " "))
-	assert.Equal(t, "transaction (Wrap) 10 14 3 2 10 0 0 12.50 1 unbalanced", strings.Join(strings.Fields(lines[1]), " "))
-	assert.Equal(t, "receipts mailed not mailed mailed twice of these, after a kill",
-		strings.Join(strings.Fields(lines[3]), " "))
-	assert.Equal(t, "lease (WrapLease) 11 0 1 1", strings.Join(strings.Fields(lines[4]), " "))
+	assert.Equal(t, `
+                              Transaction
+CHARGES                            (Wrap)
+Distinct messages                      10
+Deliveries                             14
+Workers killed                          3
+  between COMMIT and ack                2
+Charges made                           10
+Charged more than once                  0
+Never charged                           0
+Amount overcharged                  12.50
+Unbalanced in the ledger                1
+
+                                    Lease
+EMAIL RECEIPTS                (WrapLease)
+Receipts sent                          11
+Sent more than once                     1
+  after a worker was killed             1
+Never sent                              0
+`, "\n"+b.String())
 }

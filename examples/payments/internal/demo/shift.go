@@ -131,7 +131,7 @@ func (s *shift) replace(e fleet.Event) error {
 	delete(s.last, e.Worker)
 	delete(s.doomed, e.Worker)
 	if !wasDoomed {
-		return fmt.Errorf("a worker ended by itself: %s", e.End)
+		return fmt.Errorf("a worker exited unexpectedly: %s", e.End)
 	}
 	s.countKill(last)
 	return s.fleet.Start(s.config)

@@ -3,66 +3,71 @@ package demo
 import (
 	"fmt"
 	"io"
+	"strconv"
 	"strings"
-	"text/tabwriter"
+
+	"github.com/txidem/txidem-go/examples/payments/internal/worker"
 )
 
-// columns are the heads of the table, and row renders a Result under them.
-var columns = []string{
-	"", "messages", "deliveries", "workers killed", "between COMMIT and ack", "charges", "charged twice", "lost",
-	"overcharged", "ledger",
+// table has one column per handler and one row per measurement, so that it fits in 80 characters.
+type table struct {
+	name  string
+	title func(worker.Mode) string
+	rows  []row
 }
 
-func (r Result) row() []string {
-	ledger := "balanced"
-	if r.Unbalanced != 0 {
-		ledger = fmt.Sprintf("%d unbalanced", r.Unbalanced)
-	}
-	cells := []string{r.Mode.Title()}
-	for _, n := range []int{r.Messages, r.Deliveries, r.Kills, r.AfterCommit, r.Charges, r.Twice, r.Lost} {
-		cells = append(cells, fmt.Sprint(n))
-	}
-	return append(cells, cents(r.Overcharged), ledger)
+type row struct {
+	label string
+	cell  func(Result) string
 }
 
-// mailColumns are the heads of the second table, and mailRow renders a Result under them.
-var mailColumns = []string{"", "receipts mailed", "not mailed", "mailed twice", "of these, after a kill"}
+var chargeTable = table{"CHARGES", worker.Mode.Title, []row{
+	{"Distinct messages", func(r Result) string { return strconv.Itoa(r.Messages) }},
+	{"Deliveries", func(r Result) string { return strconv.Itoa(r.Deliveries) }},
+	{"Workers killed", func(r Result) string { return strconv.Itoa(r.Kills) }},
+	{"  between COMMIT and ack", func(r Result) string { return strconv.Itoa(r.AfterCommit) }},
+	{"Charges made", func(r Result) string { return strconv.Itoa(r.Charges) }},
+	{"Charged more than once", func(r Result) string { return strconv.Itoa(r.Twice) }},
+	{"Never charged", func(r Result) string { return strconv.Itoa(r.Lost) }},
+	{"Amount overcharged", func(r Result) string { return cents(r.Overcharged) }},
+	{"Unbalanced in the ledger", func(r Result) string { return strconv.Itoa(r.Unbalanced) }},
+}}
 
-func (r Result) mailRow() []string {
-	cells := []string{r.Mode.MailTitle()}
-	for _, n := range []int{r.Receipts.Mailed, r.Receipts.Lost, r.Receipts.Twice, r.Receipts.Killed} {
-		cells = append(cells, fmt.Sprint(n))
-	}
-	return cells
-}
+var receiptTable = table{"EMAIL RECEIPTS", worker.Mode.MailTitle, []row{
+	{"Receipts sent", func(r Result) string { return strconv.Itoa(r.Receipts.Mailed) }},
+	{"Sent more than once", func(r Result) string { return strconv.Itoa(r.Receipts.Twice) }},
+	{"  after a worker was killed", func(r Result) string { return strconv.Itoa(r.Receipts.Killed) }},
+	{"Never sent", func(r Result) string { return strconv.Itoa(r.Receipts.Lost) }},
+}}
 
-// WriteTables writes a table of the charges and one of the receipts, with one line for each result.
+// WriteTables writes the table of charges and the table of receipts, with one column per result.
 func WriteTables(w io.Writer, results []Result) error {
-	charges, receipts := [][]string{columns}, [][]string{mailColumns}
-	for _, r := range results {
-		charges = append(charges, r.row())
-		receipts = append(receipts, r.mailRow())
-	}
-	if err := writeTable(w, charges); err != nil {
-		return err
-	}
-	if _, err := fmt.Fprintln(w); err != nil {
-		return err
-	}
-	return writeTable(w, receipts)
+	_, err := io.WriteString(w, chargeTable.render(results)+"\n"+receiptTable.render(results))
+	return err
 }
 
-func writeTable(w io.Writer, rows [][]string) error {
+func (t table) render(results []Result) string {
 	var text strings.Builder
-	for _, cells := range rows {
-		text.WriteString(line(cells))
+	for _, line := range append(t.header(), t.rows...) {
+		fmt.Fprintf(&text, "%-27s", line.label)
+		for _, r := range results {
+			fmt.Fprintf(&text, " %13s", line.cell(r))
+		}
+		text.WriteString("\n")
 	}
-	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', tabwriter.AlignRight)
-	if _, err := io.WriteString(t, text.String()); err != nil {
-		return err
-	}
-	return t.Flush()
+	return text.String()
 }
 
-// line ends each cell with a tab, as tabwriter wants it.
-func line(cells []string) string { return strings.Join(cells, "\t") + "\t\n" }
+// header breaks each title into two rows at its first space.
+func (t table) header() []row {
+	return []row{
+		{"", func(r Result) string {
+			first, _, _ := strings.Cut(t.title(r.Mode), " ")
+			return first
+		}},
+		{t.name, func(r Result) string {
+			_, rest, _ := strings.Cut(t.title(r.Mode), " ")
+			return rest
+		}},
+	}
+}

@@ -14,11 +14,11 @@ import (
 func (w *worker) newHandler(ctx context.Context, pool *pgxpool.Pool, cfg Config) (payment.Handler, error) {
 	ledger, err := NewGuard(ctx, pool, cfg.Schema, Ledger)
 	if err != nil {
-		return nil, fmt.Errorf("worker: make the guard of the charges: %w", err)
+		return nil, fmt.Errorf("worker: create the guard for charges: %w", err)
 	}
 	receipts, err := NewGuard(ctx, pool, cfg.Schema, Receipts)
 	if err != nil {
-		return nil, fmt.Errorf("worker: make the guard of the receipts: %w", err)
+		return nil, fmt.Errorf("worker: create the guard for receipts: %w", err)
 	}
 	mailer := payment.Mailer{Server: cfg.MailServer, From: "shop@example.com"}
 	return cfg.Mode.handler(pool, ledger, receipts, w.mailing(mailer.Receipt))

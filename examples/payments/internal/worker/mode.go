@@ -26,11 +26,11 @@ func Modes() []Mode { return []Mode{Plain, SeenSet, Transactional} }
 func (m Mode) Title() string {
 	switch m {
 	case Plain:
-		return "no dedupe"
+		return "No deduplication"
 	case SeenSet:
-		return "seen-set (WrapSeen)"
+		return "Seen-set (WrapSeen)"
 	case Transactional:
-		return "transaction (Wrap)"
+		return "Transaction (Wrap)"
 	}
 	return string(m)
 }
@@ -38,7 +38,7 @@ func (m Mode) Title() string {
 // MailTitle names the way in which the mode mails receipts.
 func (m Mode) MailTitle() string {
 	if m == Transactional {
-		return "lease (WrapLease)"
+		return "Lease (WrapLease)"
 	}
 	return m.Title()
 }
@@ -54,5 +54,5 @@ func (m Mode) handler(pool *pgxpool.Pool, ledger, receipts *txidem.Guard, mail p
 	case Transactional:
 		return payment.InTurn(payment.Transactional(ledger), payment.Receipts(receipts, mail)), nil
 	}
-	return nil, fmt.Errorf("worker: there is no mode %q", string(m))
+	return nil, fmt.Errorf("worker: unknown mode %q", string(m))
 }
