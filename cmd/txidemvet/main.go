@@ -1,4 +1,5 @@
-// Txidemvet reports mistakes in handlers that are given to txidem. See the README beside it.
+// Txidemvet is a static analyzer that reports mistakes in txidem handlers. Run it as "txidemvet ./..." or with go vet
+// -vettool. The README describes each check.
 package main
 
 import (

@@ -1,4 +1,4 @@
-// Package golangci makes the check of package handlercheck a module plugin of golangci-lint.
+// Package golangci registers [handlercheck.Analyzer] as a golangci-lint module plugin.
 package golangci
 
 import (

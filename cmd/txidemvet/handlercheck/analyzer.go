@@ -1,6 +1,5 @@
-// Package handlercheck finds mistakes in the handlers that a program gives to txidem: work beside the transaction, which a
-// redelivery doubles, and errors of it that nobody looks at. It also finds code that ignores the result of a claim, or
-// expects txidem.Processed from ClaimTx or ClaimSQL.
+// Package handlercheck defines an analyzer for mistakes that duplicate or lose a txidem handler's effects, such as writing
+// outside the transaction, ignoring a statement's error, or misreading the result of a claim.
 package handlercheck
 
 import (
@@ -9,19 +8,19 @@ import (
 	"golang.org/x/tools/go/ssa"
 )
 
-const doc = `report mistakes in handlers that are given to txidem
+const doc = `report mistakes in txidem handlers
 
-What a handler writes through its transaction happens exactly once. This check reports handlers that work beside it, leave it
-unused, use it in a goroutine, or return nil although it has failed; and hints at HTTP calls and mails inside of it.
+Only writes through the handler's transaction happen exactly once. The analyzer reports handlers that use another connection,
+leave the transaction unused, share it with goroutines, ignore its errors, or call Commit or Rollback. It also prints hints
+for HTTP calls and emails inside the transaction.
 
 In any function, it reports ignoring the result of ClaimTx, ClaimSQL, Claim or Lease, and comparing the outcome of ClaimTx or
 ClaimSQL with txidem.Processed, which they never return.
 
-A comment "//txidem:ignore reason", on the line or the one above, silences a report.`
+To suppress a report, put "//txidem:ignore reason" on its line or the line above.`
 
-// Analyzer reports the mistakes. It looks at the functions that are given to a function or method of txidem's modules, where
-// they are literals, functions or methods of the same package, and at the workers that contrib/river is given. The
-// results of claims are checked in every function.
+// Analyzer checks the function literals, functions and methods that a package declares and passes to txidem's modules as
+// handlers, including workers for contrib/river. It checks the results of claims in every function.
 var Analyzer = &analysis.Analyzer{
 	Name:     "txidemvet",
 	Doc:      doc,
@@ -33,7 +32,7 @@ var Analyzer = &analysis.Analyzer{
 var hints bool
 
 func init() {
-	Analyzer.Flags.BoolVar(&hints, "hints", true, "report HTTP calls and mails inside the transaction, too")
+	Analyzer.Flags.BoolVar(&hints, "hints", true, "also report HTTP calls and emails inside the transaction")
 }
 
 func run(pass *analysis.Pass) (any, error) {

@@ -13,16 +13,16 @@ func (h *handler) checkConnections(r *reporter, repos *repositories) (found bool
 	for call := range h.calls {
 		if name := h.connection(call); name != "" {
 			found = true
-			r.report(call.Pos(), "the handler uses %s beside its transaction: "+beside, name)
+			r.report(call.Pos(), "the handler uses %s outside its transaction: "+beside, name)
 		} else if name := repos.usedBy(h, call, map[*ssa.Function]bool{}); name != "" {
 			found = true
-			r.report(call.Pos(), "the handler calls %s, which uses %s beside its transaction: "+beside, callee(call).Name(), name)
+			r.report(call.Pos(), "the handler calls %s, which uses %s outside its transaction: "+beside, callee(call).Name(), name)
 		}
 	}
 	return found
 }
 
-const beside = "what is written there stays when the delivery fails, and is written again by the next one; do it through the transaction"
+const beside = "those writes survive a rollback and are repeated on redelivery; use the handler's transaction"
 
 // connection returns the name of a connection that a call sends statements to, or hands on to somebody who can.
 func (h *handler) connection(call ssa.CallInstruction) string {

@@ -10,8 +10,8 @@ func (h *handler) checkControl(r *reporter) {
 			continue
 		}
 		if name := callee(call).Name(); name == "Commit" || name == "Rollback" && h.canSucceedAfter(call.Block()) {
-			r.report(call.Pos(), "the handler calls %s of its transaction: txidem refuses that, and the delivery fails with "+
-				"ErrTxControl; return nil to commit, and an error to roll back", name)
+			r.report(call.Pos(), "the handler calls %s on its transaction: the delivery fails with ErrTxControl; "+
+				"return nil to commit, or an error to roll back", name)
 		}
 	}
 }

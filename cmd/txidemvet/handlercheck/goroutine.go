@@ -24,8 +24,8 @@ func (h *handler) checkGoroutines(r *reporter) {
 		return
 	}
 	for _, call := range started {
-		r.report(call.Pos(), "a goroutine uses the transaction of the handler: it takes one statement at a time, and none when the "+
-			"handler has returned; run them one after the other, or send them in one pgx.Batch")
+		r.report(call.Pos(), "a goroutine uses the transaction, which is not safe for concurrent use and ends when the "+
+			"handler returns; run the statements sequentially, or send them in one pgx.Batch")
 	}
 }
 

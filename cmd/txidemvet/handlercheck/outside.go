@@ -8,8 +8,8 @@ import (
 func (h *handler) checkCalls(r *reporter) {
 	for call := range h.calls {
 		if what := outsideCall(call); what != "" {
-			r.report(call.Pos(), "hint: %s inside the transaction happens again when the delivery is tried again, and keeps "+
-				"the connection waiting; have the transaction store what to send, and send it after the commit", what)
+			r.report(call.Pos(), "hint: %s inside the transaction is repeated on every retry and holds the connection; "+
+				"write to an outbox table and send after the commit", what)
 		}
 	}
 }
@@ -23,7 +23,7 @@ func outsideCall(call ssa.CallInstruction) string {
 	results := fn.Signature().Results()
 	switch {
 	case fn.Pkg().Path() == "net/smtp":
-		return "a mail"
+		return "an email"
 	case results.Len() == 2 && isNamed(results.At(0).Type(), "net/http", "Response") && fn.Name() != "ReadResponse":
 		return "an HTTP call"
 	}

@@ -22,11 +22,11 @@ func (h *handler) checkErrors(r *reporter) {
 		}
 		switch err := errorOf(call); {
 		case err == nil && canReturnNil(call.Block()):
-			r.report(call.Pos(), "the error of %s is not looked at: what never reached the server, such as an argument that cannot "+
-				"be encoded, is lost, and the message counts as processed; return the error", name)
+			r.report(call.Pos(), "the error of %s is ignored: if the statement fails before it reaches the server, "+
+				"the message is recorded without its effect; return the error", name)
 		case err != nil && h.forgets(err):
-			r.report(call.Pos(), "the handler returns nil after %s has failed: the transaction cannot be committed any more, or "+
-				"lacks the statement; return the error, or make a savepoint for the statement (tx.Begin)", name)
+			r.report(call.Pos(), "the handler returns nil after %s has failed: the transaction is aborted or "+
+				"incomplete; return the error, or run the statement in a savepoint (tx.Begin)", name)
 		}
 	}
 }

@@ -14,8 +14,8 @@ func (h *handler) checkUnused(r *reporter) {
 		return
 	}
 	if name, pos := h.gives(map[*ssa.Function]bool{}); name != "" {
-		r.report(pos, "the handler calls %s and leaves its transaction unused: what happens there can happen more than once; do "+
-			"it through the transaction, or take txidem.WrapLease where no transaction can hold it", name)
+		r.report(pos, "the handler calls %s and leaves its transaction unused: the call's effects can happen more than once; "+
+			"pass it the transaction, or use txidem.WrapLease for effects outside the database", name)
 	}
 }
 

@@ -37,16 +37,16 @@ func (s *service) literals(ctx context.Context, pool *pgxpool.Pool) {
 		if _, err := tx.Exec(ctx, `UPDATE accounts SET cents = 0`); err != nil {
 			return err
 		}
-		_, err := pool.Exec(ctx, `INSERT INTO charges VALUES (1)`) // want `uses pool beside its transaction`
+		_, err := pool.Exec(ctx, `INSERT INTO charges VALUES (1)`) // want `uses pool outside its transaction`
 		return err
 	})
 	_, _ = s.guard.Process(ctx, "m", func(ctx context.Context, tx pgx.Tx) error {
 		own := s.pool
-		return pgx.BeginFunc(ctx, own, func(pgx.Tx) error { return nil }) // want `uses s.pool beside`
+		return pgx.BeginFunc(ctx, own, func(pgx.Tx) error { return nil }) // want `uses s.pool outside`
 	})
 	_, _ = s.guard.Process(ctx, "m", func(ctx context.Context, tx pgx.Tx) error {
 		return pgx.BeginFunc(ctx, tx, func(tx pgx.Tx) error {
-			return newQueries(s.conn).insert(ctx) // want `uses s.conn beside`
+			return newQueries(s.conn).insert(ctx) // want `uses s.conn outside`
 		})
 	})
 }
@@ -58,7 +58,7 @@ func (s *service) named(ctx context.Context) {
 }
 
 func (s *service) charge(ctx context.Context, tx pgx.Tx) error {
-	conn, err := s.pool.Acquire(ctx) // want `uses s.pool beside`
+	conn, err := s.pool.Acquire(ctx) // want `uses s.pool outside`
 	if err != nil {
 		return err
 	}
@@ -82,26 +82,26 @@ func (s *service) both(ctx context.Context, tx pgx.Tx) error {
 	if err := s.jobs.InsertTx(ctx, tx, "mail"); err != nil {
 		return err
 	}
-	if err := s.jobs.Insert(ctx, "mail"); err != nil { // want `uses s.jobs beside`
+	if err := s.jobs.Insert(ctx, "mail"); err != nil { // want `uses s.jobs outside`
 		return err
 	}
 	if err := jobsFrom(ctx).InsertTx(ctx, tx, "mail"); err != nil {
 		return err
 	}
-	if err := jobsFrom(ctx).Insert(ctx, "mail"); err != nil { // want `uses a connection beside`
+	if err := jobsFrom(ctx).Insert(ctx, "mail"); err != nil { // want `uses a connection outside`
 		return err
 	}
-	if err := s.queries.insert(ctx); err != nil { // want `uses s.queries beside`
+	if err := s.queries.insert(ctx); err != nil { // want `uses s.queries outside`
 		return err
 	}
-	if _, err := s.shards["eu"].Exec(ctx, `INSERT INTO charges VALUES (1)`); err != nil { // want `uses s.shards beside`
+	if _, err := s.shards["eu"].Exec(ctx, `INSERT INTO charges VALUES (1)`); err != nil { // want `uses s.shards outside`
 		return err
 	}
-	return s.receipt(ctx) // want `calls receipt, which uses s.pool beside`
+	return s.receipt(ctx) // want `calls receipt, which uses s.pool outside`
 }
 
 func global(ctx context.Context, tx *sql.Tx) error {
-	_, err := db.ExecContext(ctx, `INSERT INTO charges VALUES (1)`) // want `uses db beside`
+	_, err := db.ExecContext(ctx, `INSERT INTO charges VALUES (1)`) // want `uses db outside`
 	return err
 }
 
@@ -153,7 +153,7 @@ func made(guard *txidem.Guard, pool *pgxpool.Pool) {
 		return newStore(pool).insertTx(ctx, tx)
 	})
 	_, _ = guard.Process(context.Background(), "m", func(ctx context.Context, tx pgx.Tx) error {
-		s := newStore(pool) // want `uses pool beside`
+		s := newStore(pool) // want `uses pool outside`
 		if err := s.insertTx(ctx, tx); err != nil {
 			return err
 		}
@@ -186,7 +186,7 @@ func inContext(ctx context.Context, guard *txidem.Guard, l *ledger) {
 		return func() error { return l.insert(ctx) }()
 	})
 	_, _ = guard.Process(ctx, "m", func(ctx context.Context, tx pgx.Tx) error {
-		if _, err := l.pool.Exec(withTx(ctx, tx), `INSERT INTO charges VALUES (1)`); err != nil { // want `uses l.pool beside`
+		if _, err := l.pool.Exec(withTx(ctx, tx), `INSERT INTO charges VALUES (1)`); err != nil { // want `uses l.pool outside`
 			return err
 		}
 		return l.insert(withTx(ctx, tx))

@@ -12,17 +12,17 @@ import (
 
 func wrong(ctx context.Context, guard *txidem.Guard, db *sql.DB) {
 	_, _ = guard.Process(ctx, "m", func(ctx context.Context, tx pgx.Tx) error {
-		defer tx.Rollback(ctx) // want `calls Rollback of its transaction`
+		defer tx.Rollback(ctx) // want `calls Rollback on its transaction`
 		_, err := tx.Exec(ctx, `INSERT INTO charges VALUES (1)`)
 		return err
 	})
 	_, _ = guard.Process(ctx, "m", func(ctx context.Context, tx pgx.Tx) error {
-		defer func() { _ = tx.Rollback(ctx) }() // want `calls Rollback of its transaction`
+		defer func() { _ = tx.Rollback(ctx) }() // want `calls Rollback on its transaction`
 		_, err := tx.Exec(ctx, `INSERT INTO charges VALUES (1)`)
 		return err
 	})
 	_, _ = txidem.RunSQL(ctx, db, nil, guard, "m", func(ctx context.Context, tx *sql.Tx) error {
-		return tx.Commit() // want `calls Commit of its transaction`
+		return tx.Commit() // want `calls Commit on its transaction`
 	})
 }
 

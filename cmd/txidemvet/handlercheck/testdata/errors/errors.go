@@ -28,13 +28,13 @@ func wrong(ctx context.Context, guard *txidem.Guard, db *sql.DB) {
 }
 
 func unchecked(ctx context.Context, tx pgx.Tx) error {
-	tx.Exec(ctx, `INSERT INTO charges VALUES (1)`)        // want `the error of Exec is not looked at`
-	_, _ = tx.Exec(ctx, `INSERT INTO charges VALUES (1)`) // want `the error of Exec is not looked at`
+	tx.Exec(ctx, `INSERT INTO charges VALUES (1)`)        // want `the error of Exec is ignored`
+	_, _ = tx.Exec(ctx, `INSERT INTO charges VALUES (1)`) // want `the error of Exec is ignored`
 	return nil
 }
 
 func overwritten(ctx context.Context, tx pgx.Tx) error {
-	_, err := tx.Exec(ctx, `INSERT INTO charges VALUES (1)`) // want `the error of Exec is not looked at`
+	_, err := tx.Exec(ctx, `INSERT INTO charges VALUES (1)`) // want `the error of Exec is ignored`
 	_, err = tx.Exec(ctx, `INSERT INTO charges VALUES (2)`)
 	return err
 }
@@ -73,7 +73,7 @@ func isDuplicate(err error) bool {
 func batch(ctx context.Context, tx pgx.Tx) error {
 	b := &pgx.Batch{}
 	b.Queue(`INSERT INTO charges VALUES (1)`)
-	tx.SendBatch(ctx, b).Close() // want `the error of SendBatch is not looked at`
+	tx.SendBatch(ctx, b).Close() // want `the error of SendBatch is ignored`
 	return nil
 }
 
@@ -89,7 +89,7 @@ func scanned(ctx context.Context, tx *sql.Tx) error {
 
 func generated(ctx context.Context, tx pgx.Tx) error {
 	q := (&Queries{}).WithTx(tx)
-	_ = q.InsertCharge(ctx, 1) // want `the error of InsertCharge is not looked at`
+	_ = q.InsertCharge(ctx, 1) // want `the error of InsertCharge is ignored`
 	return nil
 }
 

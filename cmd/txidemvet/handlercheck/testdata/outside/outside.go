@@ -32,7 +32,7 @@ func wrong(ctx context.Context, guard *txidem.Guard, gateway *http.Client) {
 		if _, err := tx.Exec(ctx, `INSERT INTO charges VALUES (1)`); err != nil {
 			return err
 		}
-		return smtp.SendMail("localhost:25", nil, "shop", []string{"customer"}, nil) // want `hint: a mail inside the transaction`
+		return smtp.SendMail("localhost:25", nil, "shop", []string{"customer"}, nil) // want `hint: an email inside the transaction`
 	})
 }
 

@@ -34,7 +34,7 @@ func insert(ctx context.Context, tx pgx.Tx, sql string) error {
 }
 
 func (s *shop) deliver(ctx context.Context) {
-	_, _ = s.guard.Process(ctx, "m", s.beside)
+	_, _ = s.guard.Process(ctx, "m", s.outside)
 	_, _ = s.guard.Process(ctx, "m", s.inside)
 	_, _ = s.guard.Process(ctx, "m", s.unused)
 	_, _ = s.guard.Process(ctx, "m", s.used)
@@ -48,11 +48,11 @@ func (s *shop) deliver(ctx context.Context) {
 	_, _ = s.guard.Process(ctx, "m", s.noted)
 }
 
-func (s *shop) beside(ctx context.Context, tx pgx.Tx) error {
+func (s *shop) outside(ctx context.Context, tx pgx.Tx) error {
 	if _, err := tx.Exec(ctx, charge); err != nil {
 		return err
 	}
-	_, err := s.pool.Exec(ctx, receipt) // wrong // want `uses s.pool beside`
+	_, err := s.pool.Exec(ctx, receipt) // wrong // want `uses s.pool outside`
 	return err
 }
 
@@ -92,7 +92,7 @@ func (s *shop) hidden(ctx context.Context, tx pgx.Tx) error {
 	_, err := tx.Exec(ctx, charge) // want `returns nil after Exec has failed`
 	var failure *pgconn.PgError
 	if errors.As(err, &failure) && failure.Code == "23505" {
-		return nil // wrong: charged before, and the transaction is aborted
+		return nil // wrong: the unique violation aborted the transaction
 	}
 	return err
 }
@@ -107,7 +107,7 @@ func (s *shop) undone(ctx context.Context, tx pgx.Tx) error {
 }
 
 func (s *shop) ended(ctx context.Context, tx pgx.Tx) error {
-	defer tx.Rollback(ctx) // wrong // want `calls Rollback of its transaction`
+	defer tx.Rollback(ctx) // wrong // want `calls Rollback on its transaction`
 	return insert(ctx, tx, charge)
 }
 
@@ -119,7 +119,7 @@ func (s *shop) called(ctx context.Context, tx pgx.Tx) error {
 	if err := insert(ctx, tx, charge); err != nil {
 		return err
 	}
-	_, err := http.Post("https://mail.example", "text/plain", bytes.NewBufferString(receipt)) // better not // want `hint`
+	_, err := http.Post("https://mail.example", "text/plain", bytes.NewBufferString(receipt)) // can repeat // want `hint`
 	return err
 }
 
@@ -127,7 +127,7 @@ func (s *shop) noted(ctx context.Context, tx pgx.Tx) error {
 	if err := insert(ctx, tx, charge); err != nil {
 		return err
 	}
-	return insert(ctx, tx, receipt) // right: somebody else sends what is in this table
+	return insert(ctx, tx, receipt) // right: an outbox table, which another worker sends from
 }
 
 func (s *shop) skipped(ctx context.Context, tx pgx.Tx, id string) error {

@@ -28,24 +28,24 @@ func save(ctx context.Context) error {
 }
 
 func doors(ctx context.Context, db *sql.DB, m *idempotent.Middleware) {
-	_, _ = guard.Process(ctx, "m", func(ctx context.Context, tx pgx.Tx) error { return save(ctx) })                            // want `calls save, which uses pool beside`
-	_, _ = guard.Replay(ctx, "m", func(ctx context.Context, tx pgx.Tx) error { return save(ctx) })                             // want `calls save, which uses pool beside`
-	_, _ = guard.Pipeline(ctx, "m", func(ctx context.Context, b *pgx.Batch) error { return save(ctx) })                        // want `calls save, which uses pool beside`
-	guard.ProcessBatch(ctx, nil, func(ctx context.Context, tx pgx.Tx, _ []int) error { return save(ctx) })                     // want `calls save, which uses pool beside`
-	txidem.Wrap(guard, id, func(ctx context.Context, tx pgx.Tx, _ string) error { return save(ctx) })                          // want `calls save, which uses pool beside`
-	txidem.WrapPipeline(guard, id, func(ctx context.Context, b *pgx.Batch, _ string) error { return save(ctx) })               // want `calls save, which uses pool beside`
-	txidem.WrapBatch(guard, id, func(ctx context.Context, tx pgx.Tx, _ []string) error { return save(ctx) })                   // want `calls save, which uses pool beside`
-	_, _, _ = txidem.ProcessResult(ctx, guard, "m", func(ctx context.Context, tx pgx.Tx) (int, error) { return 0, save(ctx) }) // want `calls save, which uses pool beside`
-	_, _ = txidem.RunSQL(ctx, db, nil, guard, "m", func(ctx context.Context, tx *sql.Tx) error { return save(ctx) })           // want `calls save, which uses pool beside`
-	m.Handle(func(_ http.ResponseWriter, r *http.Request, tx pgx.Tx) error { return save(r.Context()) })                       // want `calls save, which uses pool beside`
+	_, _ = guard.Process(ctx, "m", func(ctx context.Context, tx pgx.Tx) error { return save(ctx) })                            // want `calls save, which uses pool outside`
+	_, _ = guard.Replay(ctx, "m", func(ctx context.Context, tx pgx.Tx) error { return save(ctx) })                             // want `calls save, which uses pool outside`
+	_, _ = guard.Pipeline(ctx, "m", func(ctx context.Context, b *pgx.Batch) error { return save(ctx) })                        // want `calls save, which uses pool outside`
+	guard.ProcessBatch(ctx, nil, func(ctx context.Context, tx pgx.Tx, _ []int) error { return save(ctx) })                     // want `calls save, which uses pool outside`
+	txidem.Wrap(guard, id, func(ctx context.Context, tx pgx.Tx, _ string) error { return save(ctx) })                          // want `calls save, which uses pool outside`
+	txidem.WrapPipeline(guard, id, func(ctx context.Context, b *pgx.Batch, _ string) error { return save(ctx) })               // want `calls save, which uses pool outside`
+	txidem.WrapBatch(guard, id, func(ctx context.Context, tx pgx.Tx, _ []string) error { return save(ctx) })                   // want `calls save, which uses pool outside`
+	_, _, _ = txidem.ProcessResult(ctx, guard, "m", func(ctx context.Context, tx pgx.Tx) (int, error) { return 0, save(ctx) }) // want `calls save, which uses pool outside`
+	_, _ = txidem.RunSQL(ctx, db, nil, guard, "m", func(ctx context.Context, tx *sql.Tx) error { return save(ctx) })           // want `calls save, which uses pool outside`
+	m.Handle(func(_ http.ResponseWriter, r *http.Request, tx pgx.Tx) error { return save(r.Context()) })                       // want `calls save, which uses pool outside`
 }
 
 type service struct{}
 
-func (service) method(ctx context.Context, _ pgx.Tx) error    { return save(ctx) } // want `calls save, which uses pool beside`
-func (*service) wrapped(ctx context.Context, _ pgx.Tx) error  { return save(ctx) } // want `calls save, which uses pool beside`
-func generic[T any](ctx context.Context, _ pgx.Tx, _ T) error { return save(ctx) } // want `calls save, which uses pool beside`
-func helper(ctx context.Context, _ pgx.Tx, _ int) error       { return save(ctx) } // want `calls save, which uses pool beside`
+func (service) method(ctx context.Context, _ pgx.Tx) error    { return save(ctx) } // want `calls save, which uses pool outside`
+func (*service) wrapped(ctx context.Context, _ pgx.Tx) error  { return save(ctx) } // want `calls save, which uses pool outside`
+func generic[T any](ctx context.Context, _ pgx.Tx, _ T) error { return save(ctx) } // want `calls save, which uses pool outside`
+func helper(ctx context.Context, _ pgx.Tx, _ int) error       { return save(ctx) } // want `calls save, which uses pool outside`
 func nobodys(ctx context.Context, _ pgx.Tx) error             { return save(ctx) }
 
 type job struct{}
@@ -54,10 +54,10 @@ func (job) Kind() string { return "job" }
 
 type worker struct{ river.WorkerDefaults[job] }
 
-func (*worker) Work(ctx context.Context, _ pgx.Tx, _ *river.Job[job]) error { return save(ctx) } // want `calls save, which uses pool beside`
+func (*worker) Work(ctx context.Context, _ pgx.Tx, _ *river.Job[job]) error { return save(ctx) } // want `calls save, which uses pool outside`
 
 func made() txidem.Handler {
-	return func(ctx context.Context, _ pgx.Tx) error { return save(ctx) } // want `calls save, which uses pool beside`
+	return func(ctx context.Context, _ pgx.Tx) error { return save(ctx) } // want `calls save, which uses pool outside`
 }
 
 // deliver is a wrapper of the program's own.
@@ -67,7 +67,7 @@ func deliver(ctx context.Context, h func(context.Context, pgx.Tx) error) error {
 }
 
 func found(ctx context.Context) {
-	local := func(ctx context.Context, _ pgx.Tx) error { return save(ctx) } // want `calls save, which uses pool beside`
+	local := func(ctx context.Context, _ pgx.Tx) error { return save(ctx) } // want `calls save, which uses pool outside`
 	_, _ = guard.Process(ctx, "m", local)
 	_, _ = guard.Process(ctx, "m", service{}.method)
 	_, _ = guard.Process(ctx, "m", made())
