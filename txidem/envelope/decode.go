@@ -11,8 +11,7 @@ import (
 	"github.com/txidem/txidem-go/internal/consume/payload"
 )
 
-// MaxSize is the length of the longest envelope, in bytes: 512 MiB, the largest message that RabbitMQ can be configured to
-// accept.
+// MaxSize is the maximum size of an envelope: 512 MiB, the largest message that RabbitMQ can be configured to accept.
 const MaxSize = 512 << 20
 
 // The members that Decode interprets, for each object.
@@ -24,28 +23,28 @@ var (
 
 // Decode reads one envelope from body, ignoring a leading UTF-8 byte order mark. The result shares no memory with body.
 //
-// It refuses, with an [*Error] and a zero Envelope:
-//   - a body longer than [MaxSize], or nested more than 10,000 levels deep (ErrMalformed);
-//   - what is not exactly one JSON object (ErrMalformed);
-//   - invalid UTF-8 and lone surrogates (\ud800 without its other half) in any string or key of the body, data included
-//     (ErrAmbiguous);
-//   - in the top-level object, meta and dead_letter: the same key twice, or a key that equals one of the envelope's own but
-//     for its case (ErrAmbiguous);
-//   - a body without job and urn, or with an empty one (ErrNoJob), and one where both are there and differ (ErrAmbiguous);
-//   - a meta.schema_version that is missing, or another integer than SchemaVersion (ErrUnsupportedVersion);
-//   - a member of the wrong type; above all a meta.id that is a number, since 1 and 1.0 may or may not be the same id
-//     (ErrMalformed);
-//   - a version, count or time that is written in quotes, with a fraction or with an exponent, and a count or time that is
-//     negative or too large for its Go type (ErrMalformed).
+// It returns a zero Envelope and an [*Error] for:
+//   - a body that is not exactly one JSON object, exceeds [MaxSize], or is nested more than 10,000 levels deep
+//     (ErrMalformed)
+//   - a member of the wrong type, including a numeric meta.id, because parsers disagree on whether 1 equals 1.0
+//     (ErrMalformed)
+//   - a version, count or time that is quoted or has a fraction or exponent, and a count or time that is negative or
+//     overflows its Go type (ErrMalformed)
+//   - invalid UTF-8 or a lone surrogate such as \ud800 anywhere in the body, including data (ErrAmbiguous)
+//   - a duplicate key, or a known key in the wrong case, at the top level or in meta or dead_letter (ErrAmbiguous)
+//   - a job that differs from its alias urn when both are present (ErrAmbiguous)
+//   - a missing or empty job and urn (ErrNoJob)
+//   - a meta.schema_version that is missing or is an integer other than [SchemaVersion] (ErrUnsupportedVersion)
 //
-// It accepts the rest. null means that the member is missing. A missing or empty meta.id gives the id "": such a message
-// cannot be deduplicated, and what to do with it is the consumer's decision. An id is decoded verbatim, a NUL in it too.
-// Other missing members read as zero values, trace_id and data included, though the schema requires them; the schema's
-// formats and enumerations are not checked. Inside data a key may occur twice: its bytes are handed on as they are, so
-// nothing is lost, and its interpretation is the handler's.
+// Everything else is accepted. A null member counts as missing, and missing members decode to zero values, including
+// trace_id and data, which the schema requires. The schema's formats and enumerations are not checked. data is copied byte
+// for byte and may contain duplicate keys.
 //
-// Members that this package does not know, of the top-level object, meta and dead_letter, are kept for [Encode] and not
-// interpreted. They belong to the Envelope, Meta or DeadLetter in which they were found and go where its copies go.
+// meta.id is decoded verbatim, even if it contains NUL. If it is missing or empty, the message cannot be deduplicated; set
+// txidem.Config.RequireID to reject such messages.
+//
+// Unknown members at the top level and in meta and dead_letter are preserved for [Encode]. They are stored in the
+// corresponding Envelope, Meta or DeadLetter value, and are copied with it.
 func Decode(body []byte) (Envelope, error) {
 	if err := checkSize(body); err != nil {
 		return Envelope{}, err
@@ -64,9 +63,8 @@ func Decode(body []byte) (Envelope, error) {
 	return decodeEnvelope(top)
 }
 
-// Accepts reports whether Decode would read body. It is for who passes messages on and does not read them: a bridge
-// between two brokers, or a check in front of a queue, that parks a body which every consumer would refuse and sends the
-// others on byte by byte. It does all the work of Decode: who wants the envelope, or why it was refused, calls Decode alone.
+// Accepts reports whether [Decode] would accept body. Use it in a bridge or gateway that forwards valid bodies unchanged and
+// dead-letters the rest. It costs as much as Decode, so call Decode instead if you need the envelope or the error.
 func Accepts(body []byte) bool {
 	_, err := Decode(body)
 	return err == nil
@@ -87,8 +85,8 @@ func checkSyntax(body []byte) error {
 		return &Error{
 			Kind: ErrMalformed,
 			Detail: cmp.Or(payload.Misencoding(body),
-				"the body is not one JSON value; it was cut off, is nested more than 10,000 levels deep, or is not an "+
-					"envelope: look at what the producer sends"),
+				"the body is not one JSON value; it may be truncated, nested more than 10,000 levels deep, or in another "+
+					"format: check the producer's output"),
 			Cause: err,
 		}
 	}
@@ -171,13 +169,12 @@ func (r *reader) job() string {
 	case r.err != nil:
 		return ""
 	case job != nil && urn != nil && *job != *urn:
-		r.fail(ErrAmbiguous, "job", "job and urn differ, so it is unclear what the message is; "+
-			"make the producer send job alone")
+		r.fail(ErrAmbiguous, "job", "job and its alias urn differ: make the producer send only job")
 	case job == nil:
 		job = urn
 	}
 	if job == nil || *job == "" {
-		r.fail(ErrNoJob, "job", "neither job nor its alias urn names the message; the body may be no envelope: "+
+		r.fail(ErrNoJob, "job", "job and its alias urn are missing or empty; the body may not be an envelope: "+
 			"make the producer set job")
 		return ""
 	}
@@ -191,7 +188,7 @@ func (r *reader) version() int {
 	raw, ok := r.member(key)
 	if !ok {
 		r.fail(ErrUnsupportedVersion, key, fmt.Sprintf(
-			"the version is missing; the body may be no envelope: make the producer set it to %d", SchemaVersion))
+			"the version is missing; the body may not be an envelope: make the producer set it to %d", SchemaVersion))
 		return 0
 	}
 	version, err := strconv.Atoi(string(raw))
@@ -199,8 +196,8 @@ func (r *reader) version() int {
 	case err != nil && !errors.Is(err, strconv.ErrRange):
 		r.fail(ErrMalformed, key, notInteger)
 	case version != SchemaVersion:
-		r.fail(ErrUnsupportedVersion, key, fmt.Sprintf("the version is %s and this consumer reads %d only; "+
-			"the producer is newer, or wrong: upgrade the consumer, or fix the producer", clip(string(raw)), SchemaVersion))
+		r.fail(ErrUnsupportedVersion, key, fmt.Sprintf("the version is %s, but this consumer supports only %d: "+
+			"upgrade the consumer, or fix the producer", clip(string(raw)), SchemaVersion))
 	}
 	return version
 }

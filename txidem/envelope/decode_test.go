@@ -315,7 +315,7 @@ func TestErrorText(t *testing.T) {
 	t.Parallel()
 	_, err := envelope.Decode(replace(t, valid, `"id-1"`, `1`))
 	require.EqualError(t, err,
-		"envelope: malformed: meta.id: this is not a string, and must be one: make the producer send it in quotes")
+		"envelope: malformed: meta.id: the value is not a string: make the producer send it in quotes")
 
 	_, err = envelope.Decode(replace(t, valid, `"id":"id-1"`, `"a\n\u202eb":1,"a\n\u202eb":2`))
 	require.ErrorContains(t, err, `envelope: ambiguous: "meta.a\n\u202eb": the key occurs twice`)
@@ -327,7 +327,7 @@ func TestErrorText(t *testing.T) {
 
 	_, err = envelope.Decode(replace(t, valid, `id-1`, `ab\ud800`))
 	at := strings.Index(valid, "id-1") + len("ab")
-	require.ErrorContains(t, err, "half of a surrogate pair at byte "+strconv.Itoa(at)+",")
+	require.ErrorContains(t, err, "lone surrogate at byte "+strconv.Itoa(at)+",")
 
 	_, err = envelope.Decode(replace(t, valid, `id-1`, "é\xff"))
 	require.ErrorContains(t, err, "invalid UTF-8 at byte "+strconv.Itoa(at)+",")

@@ -6,16 +6,15 @@ import (
 	"unicode/utf8"
 )
 
-// Encode writes e in the canonical form: one line of JSON, the members in the order job, trace_id, data, meta, attempts, and
-// dead_letter only when it is there; never urn. Strings are not HTML-escaped. Data that is nil, empty or null becomes {};
-// otherwise only the white space between its tokens is dropped.
+// Encode returns e in canonical form: one line of JSON with the members job, trace_id, data, meta, attempts and, if set,
+// dead_letter, in that order. It never writes urn and does not escape HTML. Data is compacted; nil, empty or null Data
+// becomes {}.
 //
-// What Decode found and does not know is written behind the members of its object, in the order of the body, and as
-// untouched as data: so a message can be decoded, counted up and sent on by a consumer that is older than its producer.
+// Unknown members that [Decode] preserved are compacted and written after the known members of their object, in their
+// original order. A consumer can therefore update and republish a newer producer's message without losing fields.
 //
-// It refuses what Decode would refuse, with the same kinds of [*Error], so that what it returns always decodes, and to the
-// same id. It reads its output back to make sure of that. Like Decode, it does not check the formats and enumerations of
-// the schema.
+// Encode validates its output with Decode and returns the same kinds of [*Error], so the result always decodes to the same
+// id. It does not check the schema's formats and enumerations.
 func Encode(e Envelope) ([]byte, error) {
 	if err := checkSize(e.Data); err != nil {
 		return nil, err
@@ -27,7 +26,7 @@ func Encode(e Envelope) ([]byte, error) {
 	if err != nil {
 		return nil, &Error{
 			Kind: ErrMalformed, Field: "data", Cause: err,
-			Detail: "this is not JSON, or is nested too deeply: set Data to a JSON object",
+			Detail: "the value is invalid JSON or is nested too deeply: set Data to a JSON object",
 		}
 	}
 	if _, err := Decode(body); err != nil {
@@ -69,8 +68,7 @@ func checkStrings(e Envelope) error {
 		if !utf8.ValidString(t.value) {
 			return &Error{
 				Kind: ErrAmbiguous, Field: t.field,
-				Detail: "invalid UTF-8, which JSON cannot hold, and replacing it would make different strings equal: " +
-					"encode binary values as text, for example as hex",
+				Detail: "invalid UTF-8 cannot be represented in JSON: encode binary values as text, for example as hex",
 			}
 		}
 	}

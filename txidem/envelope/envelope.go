@@ -8,24 +8,23 @@ import (
 // SchemaVersion is the only meta.schema_version that this package reads and writes.
 const SchemaVersion = 1
 
-// Envelope is one message. Its values are as in the body: nothing is trimmed, case-folded or normalized.
+// Envelope is a decoded message. Its values are not trimmed, case-folded or normalized.
 //
 // An Envelope is a plain value; concurrent reads are safe, and concurrent writes are not. Copies share Data and DeadLetter.
 type Envelope struct {
-	// Job says what kind of message this is, a URN. Never empty after Decode.
+	// Job is a URN that identifies the type of the message. Never empty after Decode.
 	Job string
 
-	// TraceID is shared by all messages of one causal chain. It identifies no message.
+	// TraceID is shared by all messages in a causal chain, so it cannot be used as a message id.
 	TraceID string
 
-	// Data is the payload, a JSON object. Decode copies its bytes as they stand in the body; nil where data is missing or
-	// null.
+	// Data is the payload, a JSON object, exactly as it appears in the body. It is nil if data is missing or null.
 	Data json.RawMessage
 
-	// Meta is what the producer said of the message.
+	// Meta is the producer's metadata.
 	Meta Meta
 
-	// Attempts counts the deliveries as the transport sees them. Never negative after Decode.
+	// Attempts is the transport's delivery count. Never negative after Decode.
 	Attempts int
 
 	// DeadLetter is nil unless the message was dead-lettered.
@@ -34,19 +33,18 @@ type Envelope struct {
 	unknown unknown
 }
 
-// ID returns Meta.ID verbatim; it is empty when the message has none. The method expression Envelope.ID is a
-// func(Envelope) string, fit to be the id function of a wrapped handler.
+// ID returns Meta.ID, which is empty if the message has no id. Pass the method expression Envelope.ID to txidem.Wrap as the
+// id function.
 func (e Envelope) ID() string { return e.Meta.ID }
 
-// CreatedAt returns when the message was made, as its producer says, or the zero Time where it does not say. The method
-// expression Envelope.CreatedAt is fit for txidem.TimeOf.
+// CreatedAt returns the creation time set by the producer, or the zero Time if there is none. Pass the method expression
+// Envelope.CreatedAt to txidem.TimeOf.
 func (e Envelope) CreatedAt() time.Time { return e.Meta.CreatedTime() }
 
-// MarshalJSON is [Encode], so that json.Marshal writes an Envelope in its canonical form too (json.Marshal adds its own HTML
-// escapes, which mean the same to every reader).
+// MarshalJSON calls [Encode]. json.Marshal then escapes HTML characters, which does not change the decoded values.
 func (e Envelope) MarshalJSON() ([]byte, error) { return Encode(e) }
 
-// UnmarshalJSON is [Decode], so that json.Unmarshal is no way around its checks. On error e is left as it was.
+// UnmarshalJSON calls [Decode], so json.Unmarshal applies the same checks. On error, e is unchanged.
 func (e *Envelope) UnmarshalJSON(body []byte) error {
 	decoded, err := Decode(body)
 	if err != nil {
@@ -56,9 +54,9 @@ func (e *Envelope) UnmarshalJSON(body []byte) error {
 	return nil
 }
 
-// Meta is the producer's description of a message.
+// Meta is the metadata that the producer attaches to a message.
 type Meta struct {
-	// ID identifies this message, and no other. Empty when the body has none.
+	// ID uniquely identifies the message. Empty if missing.
 	ID string `json:"id"`
 
 	// Queue is the logical queue that the message was sent to.
@@ -67,10 +65,10 @@ type Meta struct {
 	// Lang is the producer's language tag, such as "php" or "go". Any value is accepted.
 	Lang string `json:"lang"`
 
-	// SchemaVersion is always the constant SchemaVersion after Decode, and must be for Encode.
+	// SchemaVersion must equal the constant [SchemaVersion] for Encode, and always does after Decode.
 	SchemaVersion int `json:"schema_version"`
 
-	// CreatedAt is the time of production in Unix milliseconds; 0 where it is missing. Never negative after Decode.
+	// CreatedAt is the creation time in Unix milliseconds, or 0 if missing. Never negative after Decode.
 	CreatedAt int64 `json:"created_at"`
 
 	unknown unknown
@@ -84,15 +82,15 @@ func (m Meta) CreatedTime() time.Time {
 	return time.UnixMilli(m.CreatedAt).UTC()
 }
 
-// DeadLetter says why and when a message was dead-lettered.
+// DeadLetter records why and when a message was dead-lettered.
 type DeadLetter struct {
 	// Reason is "failed", "unknown_urn" or "poison" in schema version 1. Any value is accepted.
 	Reason string `json:"reason"`
 
-	// Error is the message of the last error, nil where it is missing or null.
+	// Error is the message of the last error, or nil if missing or null.
 	Error *string `json:"error"`
 
-	// Exception is the name of the error's type in the producer's language, nil where it is missing or null.
+	// Exception is the name of the error's type in the producer's language, or nil if missing or null.
 	Exception *string `json:"exception"`
 
 	// FailedAt is the time of dead-lettering in Unix milliseconds. Never negative after Decode.
@@ -101,10 +99,10 @@ type DeadLetter struct {
 	// OriginalQueue is the queue that the message was consumed from.
 	OriginalQueue string `json:"original_queue"`
 
-	// Attempts counts the deliveries made before. Never negative after Decode.
+	// Attempts is the number of deliveries before dead-lettering. Never negative after Decode.
 	Attempts int `json:"attempts"`
 
-	// Lang is the language tag of the consumer that dead-lettered the message; empty where it is missing.
+	// Lang is the language tag of the consumer that dead-lettered the message. Empty if missing.
 	Lang string `json:"lang,omitempty"`
 
 	unknown unknown

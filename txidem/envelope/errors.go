@@ -5,42 +5,42 @@ import (
 	"strconv"
 )
 
-// The kinds of refusal. Every error of this package is an [*Error] that matches exactly one of them by errors.Is. All are
-// permanent: the same body is refused again at every redelivery.
+// Every error from this package is an [*Error] that matches exactly one of these with errors.Is. Redelivering the same body
+// cannot succeed, so a handler that calls Decode should wrap the error with txidem.Permanent.
 var (
-	// ErrMalformed is returned when the body is not one JSON object of the envelope's shape. Its syntax is broken, data
-	// follows it, it is too large or nested too deeply, or a member has the wrong type or is out of range.
+	// ErrMalformed reports invalid JSON, trailing data, a body that is too large or too deeply nested, or a member that has
+	// the wrong type or is out of range.
 	ErrMalformed = errors.New("envelope: malformed")
 
-	// ErrAmbiguous is returned when readers of JSON would disagree on what the body says, so that two messages could become
-	// one. A string is not valid UTF-8 or holds half of a surrogate pair; a key of the envelope occurs twice or in another
-	// case; or job and urn differ.
+	// ErrAmbiguous reports a body that JSON parsers interpret differently, which could give two messages the same id. The
+	// causes are invalid UTF-8, a lone surrogate, an envelope key that is duplicated or in the wrong case, and a job that
+	// differs from urn.
 	ErrAmbiguous = errors.New("envelope: ambiguous")
 
-	// ErrNoJob is returned when neither job nor urn says what the message is.
+	// ErrNoJob reports that job and its alias urn are missing or empty.
 	ErrNoJob = errors.New("envelope: no job")
 
-	// ErrUnsupportedVersion is returned when meta.schema_version is missing, or another integer than SchemaVersion.
+	// ErrUnsupportedVersion reports a meta.schema_version that is missing or is an integer other than [SchemaVersion].
 	ErrUnsupportedVersion = errors.New("envelope: unsupported version")
 )
 
-// Error says what is wrong with an envelope, and where. Of the body, which may be confidential, it quotes keys that it
-// refuses and a schema_version (their beginning, when they are long), and the one character at which encoding/json stopped.
+// Error describes why an envelope was rejected. Because the body may be confidential, it quotes only a rejected key or
+// schema_version, truncated if long, or the character at which parsing failed.
 type Error struct {
 	// Kind is one of the package's Err variables.
 	Kind error
 
-	// Field is the path of the member at fault, such as "meta.id"; empty when the fault is not in one member.
+	// Field is the path of the invalid member, such as "meta.id". It is empty if the error is not specific to one member.
 	Field string
 
-	// Detail says what is wrong, what the likely cause is, and what to do.
+	// Detail describes the problem, its likely cause and the remedy.
 	Detail string
 
-	// Cause is the error of encoding/json, or nil.
+	// Cause is the underlying error from encoding/json, or nil.
 	Cause error
 }
 
-// Error returns the whole story in one line, also where a key that is refused has several.
+// Error formats the error on a single line, even if a rejected key contains line breaks.
 func (e *Error) Error() string {
 	text := e.Kind.Error()
 	if e.Field != "" {
@@ -53,7 +53,7 @@ func (e *Error) Error() string {
 	return text
 }
 
-// Unwrap returns Kind, and Cause where there is one.
+// Unwrap returns Kind and, if it is not nil, Cause.
 func (e *Error) Unwrap() []error {
 	if e.Cause == nil {
 		return []error{e.Kind}

@@ -25,10 +25,10 @@ func ExampleDecode() {
 	// Output: urn:babel:orders:created f1e2d3c4 {"order_id": 1042}
 }
 
-func ExampleDecode_refused() {
+func ExampleDecode_invalid() {
 	_, err := envelope.Decode([]byte(`{"job":"urn:babel:orders:created","meta":{"schema_version":1,"id":"a","ID":"b"}}`))
-	var refusal *envelope.Error
-	fmt.Println(errors.Is(err, envelope.ErrAmbiguous), errors.As(err, &refusal) && refusal.Field == "meta.ID")
+	var invalid *envelope.Error
+	fmt.Println(errors.Is(err, envelope.ErrAmbiguous), errors.As(err, &invalid) && invalid.Field == "meta.ID")
 	// Output: true true
 }
 
@@ -63,7 +63,7 @@ func ExampleEncode() {
 	// }
 }
 
-// A retry sends the message on with its attempts counted up, and with what newer producers have put into it.
+// Republishing a message with a higher attempt count preserves members that this package does not know.
 func ExampleEncode_retry() {
 	e, err := envelope.Decode([]byte(`{"job":"u","priority":7,"meta":{"id":"a","schema_version":1,"tenant":"x"}}`))
 	if err != nil {
@@ -85,17 +85,17 @@ func ExampleEncode_retry() {
 	// true
 }
 
-// A bridge parks what no consumer would read, and sends everything else on as it is.
+// A bridge forwards valid envelopes unchanged and dead-letters the rest.
 func ExampleAccepts() {
 	for _, body := range []string{`{"job":"u","meta":{"schema_version":1}}`, `{"job":"u"}`, `<job>`} {
 		if envelope.Accepts([]byte(body)) {
-			fmt.Println("send on", body)
+			fmt.Println("forward", body)
 		} else {
-			fmt.Println("park", body)
+			fmt.Println("dead-letter", body)
 		}
 	}
 	// Output:
-	// send on {"job":"u","meta":{"schema_version":1}}
-	// park {"job":"u"}
-	// park <job>
+	// forward {"job":"u","meta":{"schema_version":1}}
+	// dead-letter {"job":"u"}
+	// dead-letter <job>
 }

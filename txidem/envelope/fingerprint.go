@@ -7,11 +7,11 @@ import (
 	"strconv"
 )
 
-// Fingerprint returns a SHA-256 of job and data, which all copies of the message have in common: not of what changes from one
-// delivery to the next. Encoders may write the same data in other words, as happens when a message is read and sent on in
-// another language. So the order of members, white space, escapes and the form of numbers make no difference, nor does an
-// empty object for an empty array, which are one value in PHP. The method expression Envelope.Fingerprint is fit for
-// txidem.FingerprintOf.
+// Fingerprint returns a SHA-256 hash of Job and Data, which are the same in every delivery of a message. Pass the method
+// expression Envelope.Fingerprint to txidem.FingerprintOf.
+//
+// Data is normalized so that re-encoding it in another language does not change the hash. Member order, white space, escapes
+// and number formatting are ignored, and an empty object equals an empty array, as in PHP.
 func (e Envelope) Fingerprint() []byte {
 	h := sha256.New()
 	h.Write(strconv.AppendQuote(nil, e.Job))

@@ -47,7 +47,7 @@ func readObject(path string, raw []byte, known []string) (object, error) {
 	if start, err := dec.Token(); err != nil || start != json.Delim('{') {
 		return object{}, &Error{
 			Kind: ErrMalformed, Field: path, Cause: err,
-			Detail: "this is not a JSON object, and must be one; the body may be no envelope: look at what the producer sends",
+			Detail: "the value is not a JSON object; the body may not be an envelope: check the producer's output",
 		}
 	}
 	seen := make(map[string]bool)
@@ -86,15 +86,15 @@ func (o object) checkKey(key string, known []string, seen map[string]bool) error
 	if seen[key] {
 		return &Error{
 			Kind: ErrAmbiguous, Field: o.field(clip(key)),
-			Detail: "the key occurs twice, and readers disagree on which one counts; something on the way adds it again: " +
-				"fix the producer",
+			Detail: "the key occurs twice, and JSON parsers disagree on which value to use: " +
+				"fix the producer, or the intermediary that adds it",
 		}
 	}
 	for _, k := range known {
 		if k != key && strings.EqualFold(k, key) {
 			return &Error{
 				Kind: ErrAmbiguous, Field: o.field(clip(key)),
-				Detail: fmt.Sprintf("the key differs from %q by case only, and some readers take one for the other: "+
+				Detail: fmt.Sprintf("the key differs from %q only in case, which some JSON parsers ignore: "+
 					"make the producer write it in lower case", k),
 			}
 		}

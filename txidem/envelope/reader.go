@@ -35,7 +35,7 @@ func (r *reader) optionalText(key string) *string {
 	}
 	var s string
 	if err := json.Unmarshal(raw, &s); err != nil {
-		r.fail(ErrMalformed, key, "this is not a string, and must be one: make the producer send it in quotes")
+		r.fail(ErrMalformed, key, "the value is not a string: make the producer send it in quotes")
 		return nil
 	}
 	return &s
@@ -48,7 +48,7 @@ func (r *reader) count(key string) int { return int(r.integer(key, strconv.IntSi
 func (r *reader) millis(key string) int64 { return r.integer(key, 64) }
 
 // notInteger is what is wrong with a number that cannot be read as one.
-const notInteger = "this is not an integer, written without quotes, fraction and exponent: make the producer send one"
+const notInteger = "the value is not an integer: make the producer send it without quotes, fraction or exponent"
 
 func (r *reader) integer(key string, bits int) int64 {
 	raw, ok := r.member(key)
@@ -58,11 +58,11 @@ func (r *reader) integer(key string, bits int) int64 {
 	n, err := strconv.ParseInt(string(raw), 10, bits)
 	switch {
 	case errors.Is(err, strconv.ErrRange):
-		r.fail(ErrMalformed, key, "the number is too large; a counter or clock of the producer is wrong: fix the producer")
+		r.fail(ErrMalformed, key, "the number is too large: check the producer's counter or clock")
 	case err != nil:
 		r.fail(ErrMalformed, key, notInteger)
 	case n < 0:
-		r.fail(ErrMalformed, key, "the number is negative; a counter or clock of the producer is wrong: fix the producer")
+		r.fail(ErrMalformed, key, "the number is negative: check the producer's counter or clock")
 	}
 	return n
 }
@@ -74,7 +74,7 @@ func (r *reader) data() json.RawMessage {
 		return nil
 	}
 	if !bytes.HasPrefix(raw, []byte("{")) {
-		r.fail(ErrMalformed, "data", "this is not a JSON object, and must be one; some languages write an empty map as []: "+
+		r.fail(ErrMalformed, "data", "the value is not a JSON object; some languages encode an empty map as []: "+
 			"fix the producer")
 		return nil
 	}

@@ -19,13 +19,13 @@ const (
 func checkText(body []byte) error {
 	if i := invalidUTF8(body); i < len(body) {
 		return &Error{Kind: ErrAmbiguous, Detail: fmt.Sprintf(
-			"invalid UTF-8 at byte %d, which readers replace, so that different ids become equal; "+
-				"the text may be Latin-1, or was cut inside a character: fix the producer", i)}
+			"invalid UTF-8 at byte %d, which could make different ids decode to the same value; "+
+				"the text may be Latin-1 or truncated inside a character: fix the producer", i)}
 	}
 	if i := loneSurrogate(body); i < len(body) {
 		return &Error{Kind: ErrAmbiguous, Detail: fmt.Sprintf(
-			"half of a surrogate pair at byte %d, which readers replace, so that different ids become equal; "+
-				"a UTF-16 string was cut inside a character: fix the producer", i)}
+			"lone surrogate at byte %d, which could make different ids decode to the same value; "+
+				"a UTF-16 string was probably truncated inside a character: fix the producer", i)}
 	}
 	return nil
 }
