@@ -31,7 +31,7 @@ func (c charge) MessageID() string { return c.ID }
 
 var ctx = context.Background()
 
-// openShop returns a pool on a database with an empty table of charges and txidem's own.
+// openShop recreates the charges table and txidem's table, and returns a pool for their database.
 func openShop() *pgxpool.Pool {
 	pool, err := pgxpool.New(ctx, os.Getenv(dsnVariable))
 	if err != nil {
@@ -48,7 +48,7 @@ func openShop() *pgxpool.Pool {
 	return pool
 }
 
-// owed is what all accounts were charged.
+// owed returns the total of all charges.
 func owed(pool *pgxpool.Pool) (cents int) {
 	if err := pool.QueryRow(ctx, `SELECT coalesce(sum(cents), 0) FROM charges`).Scan(&cents); err != nil {
 		log.Fatal(err)
@@ -69,7 +69,7 @@ func book(ctx context.Context, tx pgx.Tx, c charge) error {
 	return err
 }
 
-// A Guard is made once, when the program starts, and checked.
+// Create a Guard once at startup, and call Check to verify the table and the server.
 func ExampleNew() {
 	pool := openShop()
 	defer pool.Close()
@@ -100,7 +100,8 @@ func ExampleGuard_Process() {
 	// 500 cents
 }
 
-// A wrapped handler returns nil to have its message acked. What else to tell the broker, Settle knows.
+// A wrapped handler returns nil for a processed message and for a duplicate. Settle turns its result into an action for the
+// broker: ack, redeliver, or park (dead-letter).
 func ExampleWrap() {
 	pool := openShop()
 	defer pool.Close()
@@ -122,7 +123,7 @@ func ExampleWrap() {
 	// 500 cents
 }
 
-// A handler that knows its statements in advance queues them.
+// A handler that does not need the results of its statements can queue them to save round trips.
 func ExampleWrapPipeline() {
 	pool := openShop()
 	defer pool.Close()
@@ -153,7 +154,7 @@ func ExampleGuard_Pipeline() {
 	// Output: processed <nil> 500 cents
 }
 
-// A broker that acks up to an offset gets the offset of the last message before the first one that is to come again.
+// With an offset-based broker such as Kafka, commit only up to the first message that needs a redelivery.
 func ExampleWrapBatch() {
 	pool := openShop()
 	defer pool.Close()
@@ -176,13 +177,13 @@ func ExampleWrapBatch() {
 			break
 		}
 		if action == txidem.Park {
-			fmt.Println("parked:", msgs[i].Offset)
+			fmt.Println("dead-lettered:", msgs[i].Offset)
 		}
 		commit = msgs[i].Offset
 	}
 	fmt.Println("commit offset", commit, "-", owed(pool), "cents")
 	// Output:
-	// parked: 3
+	// dead-lettered: 3
 	// commit offset 4 - 1200 cents
 }
 
@@ -233,11 +234,11 @@ func ExampleGuard_ClaimTx() {
 	// 500 cents
 }
 
-// A program on database/sql needs no pool of pgx.
+// NewSQL creates a Guard from a *sql.DB, so the program does not need a pgx pool.
 func ExampleNewSQL() {
 	pool := openShop()
 	defer pool.Close()
-	db := stdlib.OpenDBFromPool(pool) // or the one of sql.Open, GORM, bun, sqlx, ent
+	db := stdlib.OpenDBFromPool(pool) // or the *sql.DB from sql.Open, GORM, bun, sqlx or ent
 	defer db.Close()                  //nolint:errcheck // the program ends
 
 	guard, err := txidem.NewSQL(db, &txidem.Config{Consumer: "ledger"})
@@ -260,7 +261,7 @@ func ExampleNewSQL() {
 	// Output: claimed <nil> 500 cents
 }
 
-// A handler on database/sql: sqlx, GORM, bun and ent work on its transaction.
+// RunSQL passes the handler a *sql.Tx, which sqlx, GORM, bun and ent can use.
 func ExampleRunSQL() {
 	pool := openShop()
 	defer pool.Close()
@@ -280,7 +281,8 @@ func ExampleRunSQL() {
 	// 500 cents
 }
 
-// The table of BabelQueue's consumers, as they fill it: a message that they have remembered is a duplicate here.
+// LayoutBabelQueue shares a table with BabelQueue consumers. A message that they have recorded is a duplicate for txidem
+// too.
 func Example_tableOfBabelQueue() {
 	pool := openShop()
 	defer pool.Close()
@@ -303,27 +305,27 @@ func Example_tableOfBabelQueue() {
 	// Output: duplicate <nil>
 }
 
-// A mail cannot be rolled back: of two copies of the message at once one mails, and a later one finds that it was done. The
-// message id tells the other side a repetition after a crash.
+// Email cannot be rolled back, so a lease lets only one delivery at a time send it. A crash can still repeat the email;
+// including the message id lets the recipient detect that.
 func ExampleWrapLease() {
 	pool := openShop()
 	defer pool.Close()
 
 	handle := txidem.WrapLease(newGuard(pool), 30*time.Second, charge.MessageID,
 		func(_ context.Context, l *txidem.Lease, c charge) error {
-			fmt.Printf("mail to %s, Message-ID: <%s@shop.example>\n", c.Account, l.ID())
+			fmt.Printf("email to %s, Message-ID: <%s@shop.example>\n", c.Account, l.ID())
 			return nil
 		})
 	for range 2 {
 		fmt.Println(handle(ctx, charge{ID: "m-1", Account: "ada"}))
 	}
 	// Output:
-	// mail to ada, Message-ID: <m-1@shop.example>
+	// email to ada, Message-ID: <m-1@shop.example>
 	// <nil>
 	// <nil>
 }
 
-// A client that repeats its command is given the same answer.
+// A duplicate receives the result that the first delivery stored.
 func ExampleProcessResult() {
 	pool := openShop()
 	defer pool.Close()
@@ -331,7 +333,7 @@ func ExampleProcessResult() {
 
 	type receipt struct{ Balance int }
 	for range 2 {
-		answer, outcome, err := txidem.ProcessResult(ctx, guard, "m-1", func(ctx context.Context, tx pgx.Tx) (receipt, error) {
+		result, outcome, err := txidem.ProcessResult(ctx, guard, "m-1", func(ctx context.Context, tx pgx.Tx) (receipt, error) {
 			if err := book(ctx, tx, charge{Account: "ada", Cents: 500}); err != nil {
 				return receipt{}, err
 			}
@@ -339,14 +341,14 @@ func ExampleProcessResult() {
 			err := tx.QueryRow(ctx, `SELECT sum(cents) FROM charges WHERE account = 'ada'`).Scan(&r.Balance)
 			return r, err
 		})
-		fmt.Println(answer.Balance, outcome, err)
+		fmt.Println(result.Balance, outcome, err)
 	}
 	// Output:
 	// 500 processed <nil>
 	// 500 duplicate <nil>
 }
 
-// An operator has a message processed once more, when what it did was wrong.
+// Replay runs the handler for a message that was already processed, here to correct a wrong amount.
 func ExampleGuard_Replay() {
 	pool := openShop()
 	defer pool.Close()
@@ -371,7 +373,8 @@ func ExampleGuard_Replay() {
 	// 500 cents
 }
 
-// Without a transaction, in any store that claims. Of two copies at once one runs.
+// WrapClaim works with any ClaimingStore and uses no transaction. Only one of several concurrent deliveries runs the
+// handler.
 func ExampleWrapClaim() {
 	store, err := txidem.NewMemoryStore(nil)
 	if err != nil {
@@ -390,24 +393,25 @@ func ExampleWrapClaim() {
 	// <nil>
 }
 
-// A handler without a transaction. Its effect should carry the message id as an idempotency key of its own.
+// WrapSeen records a message after its handler succeeds. The effect is at-least-once, so pass the message id on as an
+// idempotency key.
 func ExampleWrapSeen() {
 	pool := openShop()
 	defer pool.Close()
 
 	handle := txidem.WrapSeen(newGuard(pool), charge.MessageID, func(_ context.Context, c charge) error {
-		fmt.Println("a mail about", c.ID)
+		fmt.Println("email for", c.ID)
 		return nil
 	})
 	fmt.Println(handle(ctx, charge{ID: "m-1"}))
 	fmt.Println(handle(ctx, charge{ID: "m-1"}))
 	// Output:
-	// a mail about m-1
+	// email for m-1
 	// <nil>
 	// <nil>
 }
 
-// An operator has a message processed again.
+// After Forget, the next delivery of the message runs the handler again.
 func ExampleGuard_Forget() {
 	pool := openShop()
 	defer pool.Close()
@@ -441,8 +445,7 @@ func ExampleObserver() {
 	// ledger m-1 processed 1 <nil>
 }
 
-// What a consumer tells its broker, from the error and the number of deliveries.
-// Records are kept for 30 days. A message that is older, and has no record any more, is refused.
+// Records are kept for 30 days. An older message that has no record is rejected, because it may already have been processed.
 func ExampleGuard_RunSweeper() {
 	pool := openShop()
 	defer pool.Close()
@@ -452,7 +455,7 @@ func ExampleGuard_RunSweeper() {
 		Consumer:    "ledger",
 		Retention:   30 * day,
 		Floor:       txidem.RetentionFloor{Redelivery: 14 * day, LongestOutage: 7 * day},
-		MessageTime: txidem.TimeOfUUIDv7, // where the id says when the message was made
+		MessageTime: txidem.TimeOfUUIDv7, // for ids that contain their creation time
 	})
 	if err != nil {
 		log.Fatal(err)
@@ -464,15 +467,16 @@ func ExampleGuard_RunSweeper() {
 		_ = guard.RunSweeper(ctx, time.Hour, txidem.SweepOptions{Report: report}) // until ctx ends
 	}()
 
-	// Where a field says it: TimeOf.
+	// Use TimeOf if the creation time is a field of the message.
 	handle := txidem.Wrap(guard, charge.MessageID, book, txidem.TimeOf(func(c charge) time.Time { return c.CreatedAt }))
 	err = handle(ctx, charge{ID: "m-1", CreatedAt: time.Now().Add(-31 * day)})
 	fmt.Println(errors.Is(err, txidem.ErrTooOld), txidem.Settle(err, 1).Action)
 	// Output: true park
 }
 
+// Settle chooses the broker action and the retry delay from the error and the delivery count.
 func ExampleSettle() {
-	s := txidem.Settle(errors.New("the gateway is away"), 3)
+	s := txidem.Settle(errors.New("the gateway is unavailable"), 3)
 	fmt.Println(s.Action, 2*time.Second <= s.After && s.After <= 4*time.Second)
 	s = txidem.Settle(&txidem.InFlightError{ID: "m-1", Wait: 5 * time.Second}, 3)
 	fmt.Println(s.Action, s.InFlight)
