@@ -1,9 +1,8 @@
-// Package idempotent answers an HTTP request that carries an Idempotency-Key once, as the IETF draft "The Idempotency-Key
-// HTTP Header Field" describes it, for handlers that write to PostgreSQL.
+// Package idempotent is net/http middleware that implements the IETF draft "The Idempotency-Key HTTP Header Field" for
+// handlers that write to PostgreSQL.
 //
-// A handler gets a transaction. What it writes, the key and the answer are committed together, and the answer is given when
-// COMMIT has succeeded. Every repetition of the request gets the same answer, also when the server was killed before the
-// first one was on its way:
+// The handler's writes, the key and the response commit in one transaction, and the response is sent after COMMIT succeeds.
+// A retry receives the stored response, even if the server crashed before sending it the first time:
 //
 //	keys, err := idempotent.New(guard, &idempotent.Config{Scope: tenant})
 //	…
@@ -14,7 +13,6 @@
 //		return nil
 //	}))
 //
-// [Middleware.Handle] says what becomes of a handler's answers and errors. The guard is one of package txidem, whose
-// promise this is: an effect made through the transaction happens once for each key of a caller, and everything else that a
-// handler does can happen more than once.
+// Writes through the transaction happen exactly once per caller and key, within the guard's retention. Anything else the
+// handler does can happen more than once. [Middleware.Handle] describes which responses are stored.
 package idempotent

@@ -7,15 +7,15 @@ import (
 	"github.com/txidem/txidem-go/internal/scopedid"
 )
 
-// KeyHeader is the header of a request that has its key.
+// KeyHeader is the request header that carries the idempotency key.
 const KeyHeader = "Idempotency-Key"
 
 // maxKey is the length of the longest key, in bytes.
 const maxKey = 255
 
-// MessageID returns the id by which txidem knows a key, for Guard.Forget and its like. It begins with the key, so that
-// those that are made in the order of time stay in it, and ends with a hash of the scope. That is always as long, and so no
-// two pairs have one id, whatever is in them.
+// MessageID returns the message id under which a key is recorded, for use with methods such as [txidem.Guard.Forget]. The id
+// starts with the key, so time-ordered keys stay ordered. It ends with a fixed-length hash of the scope, so no choice of key
+// can produce another scope's id.
 func MessageID(scope, key string) string { return scopedid.New(scope, key) }
 
 // KeyOf returns the key in an id made by [MessageID]. Use it in your own txidem.Config.MessageTime, which receives the id;

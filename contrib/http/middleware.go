@@ -12,44 +12,47 @@ import (
 	"github.com/txidem/txidem-go/txidem"
 )
 
-// DefaultMaxBody is the length of the longest body of a request, in bytes, when [Config.MaxBody] is zero: a megabyte.
+// DefaultMaxBody is the default for [Config.MaxBody]: 1 MiB.
 const DefaultMaxBody = 1 << 20
 
-// ReplayedHeader is set to "true" in an answer that was stored, and is given again.
+// ReplayedHeader is the response header that is set to "true" when a stored response is replayed.
 const ReplayedHeader = "Idempotent-Replayed"
 
-// Config says whose keys there are. Only Scope is required.
+// Config configures a [Middleware]. Only Scope is required.
 type Config struct {
-	// Scope returns who makes a request, such as the tenant or the account that it was authenticated for. A key counts for
-	// one scope: two callers who happen to send the same one have nothing to do with each other, and never see each other's
-	// answers. It must not be something that the caller can choose. It is asked for requests with a key. A request for which
-	// it is empty is refused with 403; where there is one caller only, return a constant. Required.
+	// Scope identifies the caller, such as the authenticated tenant or account. Keys are separate for each scope, so callers
+	// that send the same key never see each other's responses. Do not return a value that the client can choose. Scope is
+	// called only for requests with a key, and an empty result rejects the request with 403. If there is only one caller,
+	// return a constant. Required.
 	Scope func(*http.Request) string
 
-	// MaxBody is the length of the longest body of a request, in bytes: it is read before the handler runs, since it is a
-	// part of what makes a request the same. A longer one is refused with 413. It does not apply to a form that outer
-	// middleware has parsed. Default 1 MB ([DefaultMaxBody]).
+	// MaxBody is the maximum size of a request body, in bytes. The body is buffered before the handler runs so that retries
+	// can be compared with it. A larger body is rejected with 413. The limit does not apply to a form that outer middleware
+	// has parsed. Default 1 MiB ([DefaultMaxBody]).
 	MaxBody int64
 }
 
-// Middleware gives handlers a transaction, and their answers to every repetition of a request. It is made by [New], and safe
-// for concurrent use.
+// Middleware runs handlers in a transaction and replays their responses to retried requests. Create one with [New]. It is
+// safe for concurrent use.
 type Middleware struct {
 	guard *txidem.Guard
 	cfg   Config
 }
 
-// New makes a Middleware over a Guard of txidem.New. It returns an error for a Guard that cannot store responses; see
-// [txidem.Guard.ValidateResults]. Its Observer receives the errors that clients do not see. The Guard's Consumer
-// is the name of the API: a key counts once for all handlers that share it, and no other messages should. Its RequireID
-// refuses requests without a key, its InFlightWait is how long a repetition waits for the first request before it is told to
-// come back, and its Retention is how long answers are kept.
+// New creates a Middleware from a guard returned by [txidem.New]. It returns an error if cfg is invalid or the guard cannot
+// store responses; see [txidem.Guard.ValidateResults]. These settings of the guard apply:
+//
+//   - Consumer names the API. All its handlers share one set of keys. Do not use it for other messages.
+//   - RequireID rejects requests that have no key.
+//   - InFlightWait is how long a retry waits for the original request before it gets 409.
+//   - Retention is how long responses are kept.
+//   - Observer receives the underlying errors, which are not sent to clients.
 func New(guard *txidem.Guard, cfg *Config) (*Middleware, error) {
 	switch {
 	case guard == nil:
 		return nil, errors.New("idempotent: New needs a guard, got nil")
 	case cfg == nil || cfg.Scope == nil:
-		return nil, errors.New("idempotent: Config: Scope is required: it keeps the keys of two callers apart")
+		return nil, errors.New("idempotent: Config: Scope is required: set it to a function that identifies the caller")
 	case cfg.MaxBody < 0:
 		return nil, errors.New("idempotent: Config: MaxBody is negative")
 	}
@@ -61,26 +64,25 @@ func New(guard *txidem.Guard, cfg *Config) (*Middleware, error) {
 	return m, nil
 }
 
-// Handler does the work of one request through tx, and answers through w. See [Middleware.Handle].
+// Handler processes one request in tx and writes the response to w. See [Middleware.Handle].
 type Handler = func(w http.ResponseWriter, r *http.Request, tx pgx.Tx) error
 
-// Handle makes an HTTP handler from h, for whatever methods it is registered.
+// Handle wraps h as an HTTP handler. It treats all request methods alike, and panics if h is nil.
 //
-// When h returns nil, its answer is committed with what h wrote through tx, and then given; also one that refuses the
-// request, by a status of 4xx. Nothing is stored, and a repetition runs again, when h returns an error, answers with a
-// status of 5xx, or leaves a failed statement behind. The client gets what h has answered then, if its status is 400
-// or more, and otherwise 500. So a refusal that should undo what h wrote is an answer and an error.
-// A panic of h goes on, with nothing stored, and net/http closes the connection.
+// If h returns nil with a status below 500, the response is committed together with h's writes and then sent. This includes
+// 4xx responses. The transaction is rolled back, and a retry runs h again, if h returns an error, responds with 5xx, or
+// leaves the transaction aborted by a failed statement. The client then receives h's response if its status is at least 400,
+// and 500 otherwise. To reject a request and discard its writes, write the response and also return an error. A panic in h
+// rolls back and propagates to net/http, which closes the connection.
 //
-// h may run more than once for a request, each time with a new transaction, a new w, and the whole body in r; see
-// txidem.RetryPolicy. r has the context of the transaction, which ends when the client is gone: nothing is stored then,
-// unless COMMIT was on its way. tx is a pgx.Tx whose Commit and Rollback are refused.
+// h may run several times for one request (see [txidem.RetryPolicy]), each time with a new transaction, a new w and an
+// unread body. r's context is canceled when the client disconnects, which rolls back the transaction unless COMMIT was
+// already sent. tx.Commit and tx.Rollback return an error.
 //
-// What h answers is kept in memory until COMMIT has succeeded, up to [MaxAnswer]: w can be neither flushed nor hijacked,
-// and has no trailers. Of the header, what h has changed is stored; what was set outside of it is made for each repetition
-// anew.
+// The response is buffered, up to [MaxAnswer] bytes, until COMMIT succeeds, so w does not support flushing, hijacking or
+// trailers. Only h's changes to the headers are stored; outer middleware sets its own again on each retry.
 //
-// A request without a key runs without protection, unless the Guard has RequireID. Handle panics when h is nil.
+// A request without a key runs without deduplication, unless the guard has RequireID.
 func (m *Middleware) Handle(h Handler) http.HandlerFunc {
 	if h == nil {
 		panic("idempotent: Handle needs a handler, got nil")

@@ -22,19 +22,19 @@ type problem struct {
 var (
 	missingKey = problem{
 		Status: http.StatusBadRequest, Title: "Idempotency-Key is missing",
-		Detail: "This request needs a key of its own in the header Idempotency-Key, and the same one when it is repeated.",
+		Detail: "Send a unique Idempotency-Key header with this request, and reuse it for retries.",
 	}
 	malformedKey = problem{
 		Status: http.StatusBadRequest, Title: "Idempotency-Key is malformed",
-		Detail: "Send one key of 1 to 255 characters of ASCII, in quotes, or else without any of space \" , ; \\.",
+		Detail: "Send one key of 1 to 255 printable ASCII characters. Quote it if it contains a space or any of \" , ; \\.",
 	}
 	expiredKey = problem{
 		Status: http.StatusBadRequest, Title: "Idempotency-Key is out of date",
-		Detail: "By the time in the key it cannot be told whether this request was answered before.",
+		Detail: "The key's timestamp is missing, too old or in the future, so the server cannot detect a duplicate.",
 	}
 	usedKey = problem{
 		Status: http.StatusUnprocessableEntity, Title: "Idempotency-Key is already used",
-		Detail: "Another request was answered under this key. Repeat that one as it was, or take a new key.",
+		Detail: "This key was used for a different request. Resend the original request unchanged, or use a new key.",
 	}
 	unverifiedRetry = problem{
 		Status: usedKey.Status, Title: usedKey.Title,
@@ -43,31 +43,31 @@ var (
 	}
 	outstanding = problem{
 		Status: http.StatusConflict, Title: "A request is outstanding for this Idempotency-Key",
-		Detail: "Repeat the request later to get its answer.",
+		Detail: "The original request is still in progress. Retry later with the same key.",
 	}
 	unknownCaller = problem{
 		Status: http.StatusForbidden, Title: "Caller is not known",
-		Detail: "An Idempotency-Key belongs to somebody, and this request does not say to whom.",
+		Detail: "An Idempotency-Key requires an identified caller. Authenticate and retry.",
 	}
 	longBody = problem{
 		Status: http.StatusRequestEntityTooLarge, Title: "Request is too large",
-		Detail: "The body is longer than is accepted.",
+		Detail: "The request body exceeds the server's size limit.",
 	}
 	brokenBody = problem{
 		Status: http.StatusBadRequest, Title: "Request is incomplete",
-		Detail: "The body could not be read to its end.",
+		Detail: "The server could not read the whole request body. Retry with the same key.",
 	}
 	spentBody = problem{
 		Status: http.StatusInternalServerError, Title: "Request was read before",
-		Detail: "Something in front of the check of the Idempotency-Key has read the body, and has not put it back.",
+		Detail: "The server's middleware consumed the request body before the Idempotency-Key check and did not restore it.",
 	}
 	failed = problem{
 		Status: http.StatusInternalServerError, Title: "Request failed",
-		Detail: "Nothing of it was stored. It can be repeated under the same Idempotency-Key.",
+		Detail: "No changes were stored. You can retry with the same Idempotency-Key.",
 	}
 	unavailable = problem{
 		Status: http.StatusServiceUnavailable, Title: "Answer is not available",
-		Detail: "Repeat it under the same Idempotency-Key: if it was processed after all, its answer is given then.",
+		Detail: "Retry with the same Idempotency-Key. If the request was processed, the retry returns its response.",
 	}
 )
 

@@ -8,13 +8,13 @@ import (
 	"net/http"
 )
 
-// MaxAnswer is the length of the longest body of an answer, in bytes: half a megabyte. A handler with more to say stores it
-// elsewhere, and answers where.
+// MaxAnswer is the maximum size of a response body: 512 KiB. A larger response rolls back the transaction, and the client
+// gets 500. Store large content elsewhere and respond with its location.
 const MaxAnswer = 512 << 10
 
 var (
-	errTooLong  = fmt.Errorf("idempotent: the answer is longer than the %d bytes that can be stored", MaxAnswer)
-	errHeldBack = fmt.Errorf("idempotent: the answer is held back until it is stored: %w", http.ErrNotSupported)
+	errTooLong  = fmt.Errorf("idempotent: the response body exceeds %d bytes: store it elsewhere and return its location", MaxAnswer)
+	errHeldBack = fmt.Errorf("idempotent: cannot flush or hijack a response that is buffered until COMMIT: %w", http.ErrNotSupported)
 )
 
 // recorder is the http.ResponseWriter of one run of a handler.
@@ -79,7 +79,7 @@ func (rec *recorder) end(err error) (answer, error) {
 		if rec.answer.Status < 500 {
 			return rec.answer, nil
 		}
-		err = fmt.Errorf("idempotent: the handler answered %d", rec.answer.Status)
+		err = fmt.Errorf("idempotent: the handler responded with status %d", rec.answer.Status)
 	}
 	return answer{}, &failure{answer: rec.answer, err: err}
 }

@@ -15,25 +15,24 @@ import (
 // scope is the name of the instrumentation.
 const scope = "github.com/txidem/txidem-go/contrib/otel"
 
-// Config says where traces and metrics go. The zero value is for programs that have set OpenTelemetry's global providers.
+// Config configures a [Telemetry]. The zero value uses OpenTelemetry's global providers.
 type Config struct {
-	// TracerProvider makes the spans. Default: the global one, otel.GetTracerProvider().
+	// TracerProvider creates the spans. Default otel.GetTracerProvider().
 	TracerProvider trace.TracerProvider
 
-	// MeterProvider makes the metrics. Default: the global one, otel.GetMeterProvider().
+	// MeterProvider creates the instruments. Default otel.GetMeterProvider().
 	MeterProvider metric.MeterProvider
 
-	// Propagator reads the headers of messages, see [Telemetry.From]. Default: the global one, which reads nothing until
-	// the program has set it by otel.SetTextMapPropagator.
+	// Propagator extracts trace context from message headers; see [Telemetry.From]. The default is the global propagator,
+	// which extracts nothing until you call otel.SetTextMapPropagator.
 	Propagator propagation.TextMapPropagator
 
-	// Attributes are added to the span of each delivery, to say what only the program knows: the conventions ask for
-	// messaging.system, such as "rabbitmq", and messaging.destination.name, the queue, which is then in the name of the
-	// span too. Metrics do not have them. Default none.
+	// Attributes are added to every delivery span, but not to metrics. The semantic conventions expect messaging.system,
+	// such as "rabbitmq", and messaging.destination.name, which also becomes part of the span name. Default none.
 	Attributes []attribute.KeyValue
 }
 
-// Telemetry tells OpenTelemetry of deliveries. It serves any number of Guards, and is safe for concurrent use.
+// Telemetry records traces and metrics for any number of guards. It is safe for concurrent use.
 type Telemetry struct {
 	tracer      trace.Tracer
 	propagator  propagation.TextMapPropagator
@@ -42,12 +41,12 @@ type Telemetry struct {
 	metrics
 }
 
-// New makes a Telemetry. Its error is that of a MeterProvider which refuses an instrument.
+// New creates a Telemetry. It returns an error if the MeterProvider cannot create an instrument.
 func New(c Config) (*Telemetry, error) {
 	meters := cmp.Or(c.MeterProvider, otel.GetMeterProvider())
 	m, err := newMetrics(meters.Meter(scope, metric.WithSchemaURL(semconv.SchemaURL)))
 	if err != nil {
-		return nil, fmt.Errorf("txidemotel: make the instruments: %w", err)
+		return nil, fmt.Errorf("txidemotel: create the instruments: %w", err)
 	}
 	t := &Telemetry{
 		tracer:     cmp.Or(c.TracerProvider, otel.GetTracerProvider()).Tracer(scope, trace.WithSchemaURL(semconv.SchemaURL)),

@@ -39,13 +39,13 @@ func (t *Telemetry) fromHeaders(ctx context.Context) context.Context {
 	return t.From(ctx, headers)
 }
 
-// From returns a context for the delivery of a message with these headers, or of a batch:
+// From extracts the producer's trace context from a message's headers, and returns the context to deliver it with. For a
+// batch, pass the headers of every message.
 //
 //	err := handle(telemetry.From(ctx, propagation.MapCarrier(m.Headers)), m)
 //
-// The delivery's span is linked to the producer's. It is a child of it too, and so in the producer's trace, unless ctx has a
-// span already, such as that of the broker's client, or there are several messages. Headers without a producer, and those of
-// a kind that [Config.Propagator] does not read, change nothing.
+// The delivery span links to the producer's span. It also becomes a child of that span, unless ctx already has a span or
+// there are several messages. Headers in which [Config.Propagator] finds no trace context add no link.
 //
 // From is not needed when ctx has [txidem.HeadersFrom], as it does in the JSON handlers of the broker adapters.
 func (t *Telemetry) From(ctx context.Context, headers ...propagation.TextMapCarrier) context.Context {
@@ -66,9 +66,9 @@ func (t *Telemetry) From(ctx context.Context, headers ...propagation.TextMapCarr
 	return context.WithValue(ctx, deliveryKey{}, from)
 }
 
-// FromTraceID is [Telemetry.From] for a message that carries the id of a trace and nothing more, such as the TraceID of an
-// envelope. The delivery's span has it as messaging.message.conversation_id, and is linked to that trace when the id is a
-// UUID, or 32 hexadecimal digits.
+// FromTraceID is like [Telemetry.From] for a message that carries only a trace id, such as an envelope's TraceID. The id is
+// recorded as messaging.message.conversation_id. If it is a UUID or 32 hexadecimal digits, the delivery span also links to
+// that trace.
 func FromTraceID(ctx context.Context, id string) context.Context {
 	from := &origin{}
 	if id != "" {

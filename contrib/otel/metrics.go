@@ -39,15 +39,15 @@ type metrics struct {
 func newMetrics(m metric.Meter) (made metrics, err error) {
 	var errs [6]error
 	made.deliveries, errs[0] = m.Float64Histogram("txidem.delivery.duration", metric.WithUnit("s"), buckets,
-		metric.WithDescription("Time from the start of a message's delivery to its result, all attempts included."))
+		metric.WithDescription("Duration of a delivery, including all attempts."))
 	made.steps, errs[1] = m.Float64Histogram("txidem.step.duration", metric.WithUnit("s"), buckets,
-		metric.WithDescription("Time of a step of a delivery: claim, handler, commit, or resolve."))
+		metric.WithDescription("Duration of one step of a delivery: claim, handler, commit or resolve."))
 	made.retries, errs[2] = m.Int64Counter("txidem.retries", metric.WithUnit("{retry}"),
-		metric.WithDescription("Claims that were made again inside of a delivery, by what had failed before."))
+		metric.WithDescription("Claims retried within a delivery, by the error that caused the retry."))
 	made.sweeps, errs[3] = m.Int64Counter("txidem.sweeps", metric.WithUnit("{sweep}"),
-		metric.WithDescription("Sweeps that have ended."))
+		metric.WithDescription("Finished sweeps, by outcome."))
 	made.swept, errs[4] = m.Int64Counter("txidem.sweep.records", metric.WithUnit("{record}"),
-		metric.WithDescription("Expired records that were removed."))
+		metric.WithDescription("Expired records deleted by sweeps."))
 	made.consumers, errs[5] = newConsumerMetrics(m)
 	made.sets = &sets{made: map[labels]metric.MeasurementOption{}}
 	return made, errors.Join(errs[:]...)
@@ -84,7 +84,7 @@ func (s *sets) of(l labels) metric.MeasurementOption {
 	return set
 }
 
-// Observer measures deliveries. It is for txidem.Config.Observer, and for txidem.WithObserver.
+// Observer records the duration and outcome of a delivery. Use it as [txidem.Config.Observer] or with [txidem.WithObserver].
 func (t *Telemetry) Observer(ctx context.Context, e txidem.DeliveryEvent) {
 	l := labels{consumer: e.Consumer, outcome: e.Outcome.String()}
 	switch {
@@ -121,7 +121,8 @@ func (m *metrics) measure(ctx context.Context, s txidem.Step, start time.Time, o
 	m.steps.Record(ctx, time.Since(start).Seconds(), m.sets.of(l))
 }
 
-// Sweeps counts the sweeps of a consumer. It is for txidem.SweepOptions.Report.
+// Sweeps returns a function for [txidem.SweepOptions.Report] that counts a consumer's sweeps and deleted records. Setting
+// Report replaces the default logging of sweep errors; to keep a log, call this function from your own.
 func (t *Telemetry) Sweeps(consumer string) func(txidem.SweepResult, error) {
 	return func(r txidem.SweepResult, err error) {
 		l := labels{consumer: consumer, outcome: "done"}

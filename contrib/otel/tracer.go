@@ -25,7 +25,8 @@ type delivery struct {
 	failed error // what ended the attempt before
 }
 
-// Tracer makes the spans of deliveries, and measures their steps. It is for txidem.Config.Tracer.
+// Tracer creates spans for a delivery and its steps, and records step durations and retries. Use it as
+// [txidem.Config.Tracer].
 func (t *Telemetry) Tracer(ctx context.Context, s txidem.Step) (context.Context, func(txidem.Outcome, error)) {
 	ctx = t.fromHeaders(ctx)
 	if s.Kind == txidem.StepDelivery {

@@ -11,20 +11,18 @@ import (
 	"github.com/redis/go-redis/v9"
 )
 
-// Check looks for what makes a server lose records and claims:
+// Check reports server settings that lose records and claims. Call it at startup. It detects:
 //
-//   - a maxmemory-policy by which it evicts keys when its memory is full: only noeviction keeps them all, since every record
-//     has a time to live;
-//   - neither an append-only file nor snapshots, so that a restart forgets everything;
-//   - that it is a replica, which takes no writes.
+//   - a maxmemory-policy other than noeviction; every record has a TTL, so the volatile policies evict them too
+//   - a server with neither an append-only file nor snapshots, which loses everything on restart
+//   - a replica, which rejects writes
 //
-// It returns every problem that it found, each an error of its own in one line, joined by [errors.Join]; or nil. In a
-// Cluster it looks at every master. Call it when the program starts. It only reads, by INFO and, where there is no
-// append-only file, CONFIG GET. A setting that the server hides, as managed services do, is not an error: Check logs a
-// warning to slog.Default().
+// It returns one single-line error per problem, combined with [errors.Join], and checks every master of a cluster. It only
+// sends INFO and, if there is no append-only file, CONFIG GET. If the server hides a setting, as managed services do, Check
+// logs a warning to slog.Default() instead of returning an error.
 //
-// It accepts what loses little: snapshots alone, and an append-only file that is not flushed at every write. Nor does it see
-// whether there can be a failover.
+// Check accepts settings that lose only recent writes: snapshots alone, or an appendfsync other than always. It does not
+// check for failover.
 func (s *Store) Check(ctx context.Context) error {
 	cluster, ok := s.client.(*redis.ClusterClient)
 	if !ok {
@@ -59,11 +57,11 @@ func check(ctx context.Context, server redis.Cmdable, name string) (found []erro
 	if policy, shown := info["maxmemory_policy"]; !shown {
 		warnUnchecked(ctx, name+"maxmemory-policy is noeviction", err)
 	} else if policy != "noeviction" {
-		add("maxmemory-policy is %q: the server drops records when its memory is full, and their messages run again: set it to "+
-			"noeviction", policy)
+		add("maxmemory-policy is %q: records are evicted when memory is full, so duplicates run again: "+
+			"set it to noeviction", policy)
 	}
 	if role, shown := info["role"]; shown && role != "master" {
-		add("the server is a replica, which takes no writes (role %q): connect to the master, by Sentinel for one", role)
+		add("the server is a replica and rejects writes (role %q): connect to the master, directly or through Sentinel", role)
 	}
 	if err := checkPersistence(ctx, server, name, info["aof_enabled"]); err != nil {
 		add("%w", err)
@@ -79,12 +77,12 @@ func checkPersistence(ctx context.Context, server redis.Cmdable, name, appendOnl
 	config, err := server.ConfigGet(ctx, "save").Result()
 	switch save, shown := config["save"]; {
 	case err != nil && !hidden(err):
-		return fmt.Errorf("the setting for snapshots cannot be read: %w", err)
+		return fmt.Errorf("read the save setting: %w", err)
 	case save != "":
 	case !shown || appendOnly == "":
 		warnUnchecked(ctx, name+"appendonly or save is set", err)
 	default:
-		return errors.New("neither appendonly nor save is set: a restart of the server forgets every message: set appendonly to yes")
+		return errors.New("neither appendonly nor save is set: a restart loses every record: set appendonly to yes")
 	}
 	return nil
 }

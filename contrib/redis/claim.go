@@ -37,8 +37,8 @@ type claim struct {
 	end   *time.Timer // forgets it when its time has passed
 }
 
-// Claim implements txidem.ClaimingStore. After an error the message may stay claimed until txidem.ClaimTime has passed, when
-// Redis cannot be had.
+// Claim implements [txidem.ClaimingStore]. If it fails because Redis is unavailable, the message may remain claimed for up
+// to [txidem.ClaimTime].
 func (s *Store) Claim(ctx context.Context, id string) (bool, error) {
 	token := "claimed " + rand.Text()
 	found, err := s.run(ctx, claimScript, id, token, txidem.ClaimTime.Milliseconds())
@@ -63,7 +63,7 @@ func (s *Store) giveUp(ctx context.Context, id, token string) {
 	_, _ = s.run(ctx, releaseScript, id, token)
 }
 
-// Release implements txidem.ClaimingStore. It ends a claim of this Store, and no other's.
+// Release implements [txidem.ClaimingStore]. It releases only a claim made through this Store.
 func (s *Store) Release(ctx context.Context, id string) error {
 	token := s.take(id)
 	if token == "" {

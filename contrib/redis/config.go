@@ -7,27 +7,25 @@ import (
 	"github.com/txidem/txidem-go/txidem"
 )
 
-// DefaultPrefix begins the keys when [Config.Prefix] is empty.
+// DefaultPrefix is the default for [Config.Prefix].
 const DefaultPrefix = "txidem"
 
-// DefaultRetention is how long a message is remembered when [Config.Retention] is zero: two weeks, which is the longest that
-// SQS keeps a message.
+// DefaultRetention is the default for [Config.Retention]: 14 days, the maximum message retention of SQS.
 const DefaultRetention = 14 * 24 * time.Hour
 
-// Config says who processes messages, and how long they are remembered. Only Consumer is required.
+// Config configures a [Store]. Only Consumer is required.
 type Config struct {
-	// Consumer is the logical role that processes the messages, such as "ledger" or "email", as in txidem.Config: two roles
-	// both get a message, all instances of one role share it. Renaming it makes every message new. Required.
+	// Consumer names the logical consumer, such as "ledger" or "email", as in [txidem.Config]. Messages are deduplicated per
+	// consumer, so all instances of a service must use the same name. After a rename, every message counts as new. Required.
 	Consumer string
 
-	// Prefix begins every key, for servers that others use too, and for their access lists: the key of a message is
-	// prefix:consumer:id, with the last two escaped as in the query of a URL. Default "txidem" ([DefaultPrefix]).
+	// Prefix namespaces the keys, for shared servers and ACLs. A message's key is prefix:consumer:id, with consumer and id
+	// escaped as in a URL query. Default "txidem" ([DefaultPrefix]).
 	Prefix string
 
-	// Retention is how long a message is remembered after it was processed, by the server's clock; remembering it again in
-	// that time does not make it younger. It has to outlast the last copy that can come: what the broker keeps a message
-	// for, and the longest outage of the consumers. Redis has all of it in memory, about 200 bytes for each message. Rounded
-	// up to a millisecond. Default 14 days ([DefaultRetention]).
+	// Retention is the TTL of a processed message's record, rounded up to a millisecond. Recording the message again does
+	// not extend it. It must cover the latest possible redelivery, so allow for the broker's retention and the longest
+	// consumer outage. Each record takes about 200 bytes of memory. Default 14 days ([DefaultRetention]).
 	Retention time.Duration
 }
 

@@ -1,17 +1,20 @@
 // Package redisstore keeps the records of txidem.WrapSeen and txidem.WrapClaim in Redis, for consumers whose effects are not
 // in PostgreSQL.
 //
-// # The promise
+// # Guarantee
 //
-// A handler's effect happens at least once. There is no transaction that has the effect and the record in it, so this is no
-// exactly-once: the handler runs again when its process ended, or Redis could not be had, between the two; when copies are
-// at work at once, which WrapClaim prevents for txidem.ClaimTime; when its record has expired ([Config.Retention]); and when
-// Redis has lost the record or the claim. Give the message id to whatever the handler calls, as its idempotency key.
+// A handler's effect happens at least once, because no transaction covers both the effect and its record. Pass the message
+// id as an idempotency key to any service that the handler calls. The handler can run again if:
 //
-// # What Redis loses
+//   - the process crashes, or Redis is unavailable, between the effect and the record
+//   - duplicates are delivered concurrently, which WrapClaim prevents for [txidem.ClaimTime]
+//   - the record has expired ([Config.Retention])
+//   - Redis has lost the record or the claim
 //
-// A server that is killed has kept what it answered with appendonly yes and appendfsync always. With appendfsync everysec it
-// can lose the last two seconds, and with snapshots alone all since the last one. Replication is asynchronous: a failover,
-// by Sentinel, in a Cluster or by hand, can lose the last writes however they are flushed, and WAIT only makes that rarer. A
-// server that evicts keys when its memory is full loses any of them. [Store.Check] looks for what can be seen of that.
+// # Durability
+//
+// With appendonly yes and appendfsync always, acknowledged writes survive a crash. With appendfsync everysec, a crash can
+// lose the last two seconds, and with snapshots alone, everything since the last snapshot. Replication is asynchronous, so
+// any failover can lose recent writes regardless of these settings; WAIT only makes that less likely. Eviction can remove
+// any record. [Store.Check] reports eviction and missing persistence.
 package redisstore

@@ -14,10 +14,10 @@ import (
 	"github.com/txidem/txidem-go/txidem"
 )
 
-// Store is a txidem.ClaimingStore in Redis. Each method takes one round trip, and a second one where the server has yet to
-// be told the method's script. It is safe for concurrent use.
+// Store implements [txidem.ClaimingStore] on Redis. It is safe for concurrent use.
 //
-// There is one key for each message. It says that the message was processed, or who has claimed it.
+// Each message has one key, which holds either a claim or the value "processed". Each operation on a message takes one round
+// trip, or two if the server has not cached its script yet.
 //
 // When Redis is unreachable, read-only or full, or denies access, the error is marked with txidem.Unavailable.
 type Store struct {
@@ -28,16 +28,18 @@ type Store struct {
 
 var _ txidem.ClaimingStore = (*Store)(nil)
 
-// New makes a Store over a client of one server, of a Cluster, or of servers that Sentinel watches. It sends nothing: see
-// [Store.Check]. A *txidem.ConfigError says what it refuses of cfg. The client stays the caller's to close. With its option
-// ContextTimeoutEnabled a call ends with its context; otherwise only with the client's own timeouts.
+// New creates a Store from a standalone, Sentinel or cluster client; a Ring is rejected. It returns a [*txidem.ConfigError]
+// if cfg is invalid. It does not contact the server; see [Store.Check].
+//
+// The caller remains responsible for closing client. Set its ContextTimeoutEnabled option so that calls respect context
+// deadlines; otherwise only the client's own timeouts apply.
 func New(client redis.UniversalClient, cfg *Config) (*Store, error) {
 	if client == nil {
 		return nil, errors.New("redisstore: the client is nil")
 	}
 	if _, ring := client.(*redis.Ring); ring {
-		return nil, errors.New("redisstore: a Ring looks for records on another server while their own is away, and finds " +
-			"none: use a ClusterClient")
+		return nil, errors.New("redisstore: a Ring is not supported, because it misses records while a shard is unavailable: " +
+			"use a ClusterClient")
 	}
 	c := Config{}
 	if cfg != nil {
@@ -78,7 +80,7 @@ end
 return found`)
 )
 
-// Seen reports whether the message was processed. While somebody has claimed it, it is txidem.ErrInFlight.
+// Seen reports whether the message was processed. It returns [txidem.ErrInFlight] while the message is claimed.
 func (s *Store) Seen(ctx context.Context, id string) (bool, error) {
 	found, err := s.run(ctx, lookScript, id)
 	if err != nil || found == "" || found == processed {
@@ -87,15 +89,15 @@ func (s *Store) Seen(ctx context.Context, id string) (bool, error) {
 	return false, s.inFlight(id)
 }
 
-// Remember records the message as processed, whoever has claimed it.
+// Remember records the message as processed, replacing any claim on it.
 func (s *Store) Remember(ctx context.Context, id string) error {
 	s.take(id)
 	_, err := s.run(ctx, rememberScript, id, milliseconds(s.cfg.Retention))
 	return err
 }
 
-// Forget removes the record of a processed message, so that the next delivery of it runs. While somebody has claimed the
-// message it is txidem.ErrInFlight, and nothing is removed.
+// Forget removes a processed message's record, so that its next delivery runs the handler. If the message is claimed, Forget
+// removes nothing and returns [txidem.ErrInFlight].
 func (s *Store) Forget(ctx context.Context, id string) error {
 	found, err := s.run(ctx, forgetScript, id)
 	if err != nil || found == "" || found == processed {
@@ -133,7 +135,7 @@ func markOutage(err error, key string) error {
 }
 
 func (s *Store) inFlight(id string) error {
-	return &txidem.InFlightError{ID: id, Consumer: s.cfg.Consumer, Cause: "it is claimed"}
+	return &txidem.InFlightError{ID: id, Consumer: s.cfg.Consumer, Cause: "it is claimed in Redis"}
 }
 
 // milliseconds rounds up, so that nothing becomes no time at all, which Redis refuses.

@@ -1,5 +1,5 @@
-# Alerts for the metrics of contrib/otel, as OpenTelemetry's exporter names them for Prometheus. Each says the next step.
-# A series begins with its first event, which increase() does not see: hence "unless … offset" in the alerts on single events.
+# Prometheus alerts for contrib/otel. Metric names are those of OpenTelemetry's Prometheus exporter.
+# increase() misses the event that creates a series, so alerts on single events also use "unless … offset".
 groups:
   - name: txidem
     rules:
@@ -12,11 +12,11 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.txidem_consumer }}: messages that no redelivery helps ({{ $labels.error_type }})"
+          summary: "{{ $labels.txidem_consumer }}: messages failed permanently ({{ $labels.error_type }})"
           description: >-
-            They were not processed. Look at them in the dead letter queue, and at their errors in the log or the traces.
-            invalid_id and no_message_time are for the producer to correct, misuse for the handler's author. too_old may have
-            been processed before: compare with its effects, and use Guard.Replay if it is to run. Then deliver them again.
+            Find the messages in the dead-letter queue and their errors in the logs or traces. For invalid_id and
+            no_message_time, fix the producer. For misuse, fix the handler. Then redeliver them. A too_old message may
+            already have been processed: check for its effect, and use Guard.Replay if it should run.
 
       - alert: TxidemDeliveriesFail
         expr: |
@@ -28,9 +28,9 @@ groups:
         annotations:
           summary: "{{ $labels.txidem_consumer }}: {{ $value | humanizePercentage }} of the deliveries fail"
           description: >-
-            Nothing of them is stored, and the broker delivers them again, for as long as it does. See "Errors by cause" on the
-            dashboard: connection means that the server is away, no_table that the migrations are missing, five characters are
-            the server's SQLSTATE, and _OTHER is the handler's own error, which the log has.
+            The messages are retried up to the broker's delivery limit. Check "Errors by cause" on the dashboard. connection
+            means that a server is unavailable, and no_table that migrations are missing. A five-character code is a
+            SQLSTATE. _OTHER is usually a handler error; see the logs.
 
       - alert: TxidemCommitUnknown
         expr: |
@@ -41,11 +41,10 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.txidem_consumer }}: COMMITs without an answer, of which it was not found out what became"
+          summary: "{{ $labels.txidem_consumer }}: the outcome of a COMMIT could not be determined"
           description: >-
-            The redelivery of a message with an id finds out: see that the queue is being worked on. A message without an id
-            runs again: look for its effect twice. The cause is a server, pooler or network that went away: see their logs of
-            that time.
+            Redelivery resolves this for messages with an id, so check that the queue is being consumed. A message without an
+            id runs again; check for a duplicate effect. Search the server, pooler and network logs for the lost connection.
 
       - alert: TxidemCopiesInFlight
         expr: |
@@ -55,11 +54,11 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.txidem_consumer }}: {{ $value | humanizePercentage }} of the deliveries meet a copy at work"
+          summary: "{{ $labels.txidem_consumer }}: {{ $value | humanizePercentage }} of deliveries return ErrInFlight"
           description: >-
-            The broker delivers messages again while they are being processed. Compare its ack deadline, or visibility timeout,
-            with "Time of a processed message" on the dashboard, and make it longer. If that time is short, a worker is stuck:
-            look for old transactions in pg_stat_activity, and for a lock on the table.
+            Messages are redelivered while they are still being processed. Raise the broker's ack deadline or visibility
+            timeout above "Processing time" on the dashboard. If processing is fast, a worker may be stuck: check
+            pg_stat_activity for long transactions and for locks on the table.
 
       - alert: TxidemManyDuplicates
         expr: |
@@ -71,8 +70,8 @@ groups:
         annotations:
           summary: "{{ $labels.txidem_consumer }}: {{ $value | humanizePercentage }} of the deliveries are duplicates"
           description: >-
-            Nothing is doubled, but most of the work is for nothing. Either somebody replays a queue, or acks do not arrive:
-            see whether the consumer acks what has no error, in time, and on the connection that the message came from.
+            Duplicates are skipped, but they waste capacity. Unless a queue is being replayed, acks are not reaching the broker.
+            Check that the consumer acks every success before the deadline, on the connection that delivered the message.
 
       - alert: TxidemNotRemembered
         expr: |
@@ -83,10 +82,10 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.txidem_consumer }}: messages were processed and could not be remembered"
+          summary: "{{ $labels.txidem_consumer }}: messages were processed but could not be recorded"
           description: >-
-            Another copy of them would run the handler again. Take their ids from the traces, where error.type is
-            not_remembered, or from the warnings of txidem.SlogObserver, and call Remember for each when the store is back.
+            A redelivery would run the handler again. Find the ids in traces with error.type=not_remembered, or in the
+            warnings of txidem.SlogObserver, and call Remember for each once the store is available.
 
       - alert: TxidemSweeperStopped
         expr: sum by (txidem_consumer) (increase(txidem_sweeps_total{txidem_outcome="done"}[1d])) == 0
@@ -94,11 +93,11 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.txidem_consumer }}: no sweep has ended well for a day"
+          summary: "{{ $labels.txidem_consumer }}: no sweep has succeeded for more than a day"
           description: >-
-            Expired records stay, and the table grows; deliveries are not affected. See txidem_sweeps_total by error_type:
-            42501 means that the role lacks DELETE or UPDATE on the table. Without an error, no instance runs
-            Guard.RunSweeper any more, or it is run less often than once a day: then this alert needs a longer time.
+            Expired records are accumulating; deliveries are not affected. Check txidem_sweeps_total by error_type. 42501 means
+            that the role lacks DELETE or UPDATE on the table. If there are no errors, check that an instance runs
+            Guard.RunSweeper. If you sweep less than once a day, widen this alert's window.
 
       - alert: TxidemConsumerPaused
         expr: sum by (txidem_broker, txidem_source) (txidem_consumer_paused) > 0
@@ -134,7 +133,7 @@ groups:
           summary: "{{ $labels.txidem_source }}: dead letters cannot be stored"
           description: >-
             The messages stay unacknowledged and may block others. The "dead letter not stored" log entry has the broker's
-            error. Check that the destination exists, has room and is writable.
+            error. Check that the destination exists, is not full and is writable.
 
       - alert: TxidemRetriesPersist
         expr: sum by (txidem_broker, txidem_source) (rate(txidem_consumer_retries_total[5m])) > 0

@@ -68,9 +68,9 @@ tests:
             exp_annotations:
               summary: "failing: 20% of the deliveries fail"
               description: >-
-                Nothing of them is stored, and the broker delivers them again, for as long as it does. See "Errors by cause" on the
-                dashboard: connection means that the server is away, no_table that the migrations are missing, five characters are
-                the server's SQLSTATE, and _OTHER is the handler's own error, which the log has.
+                The messages are retried up to the broker's delivery limit. Check "Errors by cause" on the dashboard. connection
+                means that a server is unavailable, and no_table that migrations are missing. A five-character code is a
+                SQLSTATE. _OTHER is usually a handler error; see the logs.
     promql_expr_test:
       - expr: count by (alertname, txidem_consumer) (ALERTS{alertstate="firing"})
         eval_time: 90m

@@ -154,7 +154,7 @@ func TestRefusals(t *testing.T) {
 	requireProblem(t, http.StatusInternalServerError, "Request failed", got)
 	for _, err := range heldBack {
 		require.ErrorIs(t, err, http.ErrNotSupported)
-		require.ErrorContains(t, err, "held back until it is stored")
+		require.ErrorContains(t, err, "buffered until COMMIT")
 	}
 	requireProblem(t, http.StatusRequestEntityTooLarge, "Request is too large", post(t, server, "k", strings.Repeat("x", 1001)))
 
