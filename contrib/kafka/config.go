@@ -15,7 +15,7 @@ const (
 	DefaultBatchSize = 100
 )
 
-// Config says how records are processed. Only DeadLetter is required.
+// Config configures a consumer. Only DeadLetter is required.
 type Config struct {
 	// DeadLetter is the topic for records that fail permanently, such as "charges.dead". It must exist, and be neither
 	// consumed nor compacted. Required.

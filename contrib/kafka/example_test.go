@@ -53,7 +53,7 @@ func Example() {
 	}
 }
 
-// The charges of up to 100 records are written at once, in one transaction.
+// The charges of up to 100 records are written in one transaction.
 func ExampleConsumeBatches() {
 	var (
 		ctx   context.Context

@@ -14,7 +14,7 @@ import (
 )
 
 var (
-	errMissing   = errors.New("the topic has to exist")
+	errMissing   = errors.New("the topic does not exist")
 	errRecreated = errors.New("the topic was deleted and re-created")
 	errNoOffset  = errors.New("the group has no committed offset")
 )

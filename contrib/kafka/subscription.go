@@ -50,7 +50,7 @@ func readSubscription(opts []kgo.Opt) (subscription, error) {
 	}
 	client, err := kgo.NewClient(offline...)
 	if err != nil {
-		return subscription{}, fmt.Errorf("kafkatx: opts must suit a client in a group and with AutoCommitMarks: %w", err)
+		return subscription{}, fmt.Errorf("kafkatx: opts must configure a consumer group and be compatible with AutoCommitMarks: %w", err)
 	}
 	defer client.Close()
 	return subscription{

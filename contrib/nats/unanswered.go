@@ -20,7 +20,7 @@ type unanswered struct {
 func (u unanswered) Data() []byte         { return u.data }
 func (u unanswered) Headers() nats.Header { return u.header }
 
-var errAnswered = errors.New("natstx: not the handler's to answer: Consume does it when the handler has returned")
+var errAnswered = errors.New("natstx: a handler must not acknowledge its message: return nil or an error instead")
 
 func (unanswered) Ack() error                       { return errAnswered }
 func (unanswered) DoubleAck(context.Context) error  { return errAnswered }

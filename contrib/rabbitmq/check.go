@@ -57,7 +57,7 @@ func (c *consumer) checkQueue(ctx context.Context, name string, check func(setti
 		c.warn(ctx, unchecked, err)
 		return nil
 	} else if err != nil {
-		return fmt.Errorf("look for the queue %q, which has to be there: %w", name, err)
+		return fmt.Errorf("check that queue %q exists: %w", name, err)
 	}
 	s, err := c.inspect(ctx, name)
 	if err != nil {

@@ -18,7 +18,7 @@ type Config struct {
 	// Required.
 	DeadLetter string
 
-	// Concurrency is how many handlers run at once. Each needs a connection from the Guard's pool, and has an AMQP channel
+	// Concurrency is how many handlers run concurrently. Each needs a connection from the Guard's pool, and has an AMQP channel
 	// with a prefetch count of one. Default 1.
 	Concurrency int
 

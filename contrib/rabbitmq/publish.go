@@ -12,7 +12,7 @@ import (
 const minPublishers = 8
 
 var (
-	errRefused  = errors.New("the broker refused it; the queue may have reached its length limit")
+	errRefused  = errors.New("the broker rejected the message; the queue may have reached its length limit")
 	errReturned = errors.New("the queue does not exist")
 )
 

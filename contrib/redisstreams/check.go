@@ -40,12 +40,12 @@ const noID = "0-0"
 func (c *consumer) checkGroup(ctx context.Context) error {
 	switch err := c.probe(ctx, "xpending", c.cfg.Stream, c.cfg.Group, "IDLE", 0, noID, noID, 1).Err(); {
 	case replied(err, "NOGROUP"):
-		return fmt.Errorf("redistx: stream %[1]s has no group %[2]s: create it by XGROUP CREATE %[1]s %[2]s 0 MKSTREAM",
+		return fmt.Errorf("redistx: stream %[1]s has no group %[2]s: create it with XGROUP CREATE %[1]s %[2]s 0 MKSTREAM",
 			c.cfg.Stream, c.cfg.Group)
 	case replied(err, "syntax error"):
 		return fmt.Errorf("redistx: the server has no XPENDING IDLE: use Redis 6.2 or later: %w", err)
 	case err != nil:
-		return fmt.Errorf("redistx: look for the groups of stream %s with xpending: %w", c.cfg.Stream, err)
+		return fmt.Errorf("redistx: check the groups of stream %s with xpending: %w", c.cfg.Stream, err)
 	default:
 		return nil
 	}

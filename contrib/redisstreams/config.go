@@ -23,7 +23,7 @@ const (
 	minMinIdle = 500 * time.Millisecond
 )
 
-// Config says what is consumed, and how. Stream, Group and DeadLetter are required.
+// Config configures a consumer. Stream, Group and DeadLetter are required.
 type Config struct {
 	// Stream is the key of the stream. Required.
 	Stream string
@@ -39,7 +39,7 @@ type Config struct {
 	// takes. Use the same value throughout a group. At least 500 ms, default 30 s ([DefaultMinIdle]).
 	MinIdle time.Duration
 
-	// Concurrency is how many handlers run at once. Each needs a connection of the Guard's pool. Default 1.
+	// Concurrency is how many handlers run concurrently. Each needs a connection of the Guard's pool. Default 1.
 	Concurrency int
 
 	// Timeout ends the context of an attempt, including its waits for a connection and for a concurrent duplicate, so it
@@ -81,11 +81,10 @@ func (c Config) validate() error {
 	case c.Group == "":
 		return &txidem.ConfigError{Field: "Group", Problem: "is empty: name the consumer group"}
 	case c.DeadLetter == "" || c.DeadLetter == c.Stream:
-		return &txidem.ConfigError{Field: "DeadLetter", Problem: fmt.Sprintf("is %q: name another stream than the one that is "+
-			"consumed", c.DeadLetter)}
+		return &txidem.ConfigError{Field: "DeadLetter", Problem: fmt.Sprintf("is %q: name another stream, not the source", c.DeadLetter)}
 	case c.MinIdle < minMinIdle:
-		return &txidem.ConfigError{Field: "MinIdle", Problem: fmt.Sprintf("is %s, in which a live worker cannot be told from a "+
-			"dead one: set %s or more, 30s is usual", c.MinIdle, minMinIdle)}
+		return &txidem.ConfigError{Field: "MinIdle", Problem: fmt.Sprintf("is %s, which is too short to distinguish running workers "+
+			"from crashed ones: set %s or more; 30s is usual", c.MinIdle, minMinIdle)}
 	default:
 		return nil
 	}

@@ -14,7 +14,7 @@ import (
 )
 
 // Handler processes a message, and leaves the ack to [Consume]. txidem.Wrap, WrapPipeline, WrapLease and the others return
-// one for messages of type redis.XMessage, and [JSON] makes one for a type of yours.
+// one for messages of type redis.XMessage, and [JSON] makes one for your own type.
 type Handler func(context.Context, redis.XMessage) error
 
 // JSON returns a Handler that decodes one field of the entry as JSON. The other fields become the message's txidem.Headers.

@@ -1,8 +1,7 @@
-// Package rivertx makes River workers whose effects in PostgreSQL happen exactly once for each message, however many jobs
-// carry it and however often River works them.
+// Package rivertx wraps River workers so that their effects in PostgreSQL happen exactly once per message, even if a job is
+// retried or inserted twice.
 //
-// A worker gets a transaction. What it writes, the record of the message and the completion of the job are committed
-// together:
+// The worker's writes, the message's record and the job's completion commit in one transaction:
 //
 //	river.AddWorker(workers, rivertx.Wrap(guard, Charge.MessageID, &ChargeWorker{}))
 //
@@ -11,6 +10,5 @@
 //		return err
 //	}
 //
-// The guard is one of package txidem, whose promise this is: an effect made through the transaction happens exactly once per
-// (consumer, message id); everything else that a worker does is at-least-once.
+// The guarantee applies per consumer and message id, to writes through tx. Anything else the worker does is at-least-once.
 package rivertx

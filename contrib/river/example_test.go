@@ -18,7 +18,7 @@ import (
 	"github.com/txidem/txidem-go/txidem"
 )
 
-// Charge is a message that comes in.
+// Charge is the incoming message.
 type Charge struct {
 	ID    string `json:"id"`
 	Cents int    `json:"cents"`
@@ -28,7 +28,7 @@ func (Charge) Kind() string { return "charge" }
 
 func (c Charge) MessageID() string { return c.ID }
 
-// Receipt is the message that goes out for a charge.
+// Receipt is the outgoing message for a charge.
 type Receipt struct {
 	Charge string `json:"charge"`
 }
@@ -46,7 +46,7 @@ func (w *ChargeWorker) Work(ctx context.Context, tx pgx.Tx, job *river.Job[Charg
 	if err != nil {
 		return err
 	}
-	// The outbox: there is a receipt when, and only when, the charge is committed.
+	// Transactional outbox: the receipt commits or rolls back with the charge.
 	_, err = river.ClientFromContext[pgx.Tx](ctx).InsertTx(ctx, tx, Receipt{Charge: job.Args.ID}, nil)
 	return err
 }
@@ -60,14 +60,14 @@ func (w *ReceiptWorker) Work(ctx context.Context, tx pgx.Tx, job *river.Job[Rece
 	return err
 }
 
-// newGuard makes the guard of one kind of job.
+// newGuard creates the guard for one job kind.
 func newGuard(ctx context.Context, pool *pgxpool.Pool, consumer string) (*txidem.Guard, error) {
 	guard, err := txidem.New(pool, &txidem.Config{
 		Consumer:  consumer,
 		RequireID: true,
 		Retention: 60 * 24 * time.Hour,
 		Floor: txidem.RetentionFloor{
-			Redelivery:    23 * 24 * time.Hour, // River's 25 attempts are over by then
+			Redelivery:    23 * 24 * time.Hour, // covers River's 25 attempts
 			LongestOutage: 7 * 24 * time.Hour,
 		},
 	})
@@ -77,7 +77,7 @@ func newGuard(ctx context.Context, pool *pgxpool.Pool, consumer string) (*txidem
 	return guard, guard.Check(ctx)
 }
 
-// newClient makes a River client with both workers.
+// newClient creates a River client with both workers.
 func newClient(ctx context.Context, pool *pgxpool.Pool) (*river.Client[pgx.Tx], error) {
 	ledger, err := newGuard(ctx, pool, "ledger")
 	if err != nil {
@@ -93,11 +93,11 @@ func newClient(ctx context.Context, pool *pgxpool.Pool) (*river.Client[pgx.Tx], 
 	return river.NewClient(riverpgxv5.New(pool), &river.Config{
 		Queues:               map[string]river.QueueConfig{river.QueueDefault: {MaxWorkers: 10}},
 		Workers:              workers,
-		RescueStuckJobsAfter: 2 * time.Minute, // how long a job of a killed worker waits
+		RescueStuckJobsAfter: 2 * time.Minute, // how long a crashed worker's job waits
 	})
 }
 
-// migrate makes the tables of txidem, River and the workers.
+// migrate creates the tables of txidem, River and the workers.
 func migrate(ctx context.Context, pool *pgxpool.Pool) error {
 	if _, err := migrations.Apply(ctx, pool, nil); err != nil {
 		return err

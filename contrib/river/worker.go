@@ -14,25 +14,24 @@ import (
 	"github.com/txidem/txidem-go/txidem"
 )
 
-// Worker is a [river.Worker] whose Work gets a transaction. Embed [river.WorkerDefaults] for the other methods, which mean
-// what they mean to River.
+// Worker is a [river.Worker] whose Work method receives a transaction. The other methods behave as in River; embed
+// [river.WorkerDefaults] for their defaults.
 type Worker[T river.JobArgs] interface {
 	Middleware(job *rivertype.JobRow) []rivertype.WorkerMiddleware
 	NextRetry(job *river.Job[T]) time.Time
 	Timeout(job *river.Job[T]) time.Duration
 
-	// Work does what the job asks for, through tx. It may be called several times for one attempt of the job, each time
-	// with a new transaction, and must not complete the job itself.
+	// Work processes the job in tx. It may be called several times within one attempt, each time with a new transaction, and
+	// must not complete the job itself.
 	Work(ctx context.Context, tx pgx.Tx, job *river.Job[T]) error
 }
 
-// Wrap makes a River worker from w. It claims the message's id, calls w and completes the job in one transaction of the
-// guard's. For a job whose message was processed before, w is not called, and the job is completed. Errors are handled as
-// by [WithPolicy], which also changes the settings.
+// Wrap adapts w to a River worker that claims the message id, calls w and completes the job in one transaction. A
+// duplicate's job is completed without calling w. [WithPolicy] describes and configures the handling of errors.
 //
-// id returns the id of the message in the job: the same for each job that is inserted for it. River's tables have to be in
-// the guard's database. Options are those of [txidem.Wrap], and a message is a *river.Job[T] to them. Wrap panics when
-// w is nil, and in the same cases as txidem.Wrap. The result is safe for concurrent use if w is.
+// id must return the same id for every job that carries the message. River's tables must be in the guard's database. The
+// options are those of [txidem.Wrap], with *river.Job[T] as the message type. Wrap panics if w is nil, and in the same cases
+// as txidem.Wrap. The result is safe for concurrent use if w is.
 func Wrap[T river.JobArgs](guard *txidem.Guard, id func(T) string, w Worker[T], opts ...txidem.Option) river.Worker[T] {
 	if id == nil || w == nil {
 		panic("rivertx: Wrap needs an id function and a worker")

@@ -30,7 +30,7 @@ func (c *consumer) check(ctx context.Context) (err error) {
 	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
 	if c.source, err = readSettings(ctx, c.client, c.queue); err != nil {
-		return fmt.Errorf("sqstx: ask for the settings of queue %s: %w", c.queue, err)
+		return fmt.Errorf("sqstx: read the settings of queue %s: %w", c.queue, err)
 	}
 	c.policy.AckDeadline = c.source.visibility
 	if c.policy.GiveUpAfter == consume.Never && c.source.maxReceives > 0 {
@@ -64,7 +64,7 @@ func (c *consumer) sourceProblem() string {
 func (c *consumer) checkDeadLetter(ctx context.Context) error {
 	dead, err := readSettings(ctx, c.client, c.deadLetter)
 	if err != nil {
-		return fmt.Errorf("sqstx: ask for the settings of the DeadLetter queue %s: %w", c.deadLetter, err)
+		return fmt.Errorf("sqstx: read the settings of the DeadLetter queue %s: %w", c.deadLetter, err)
 	}
 	if err := checkDestination(c.source, dead); err != nil {
 		return err
@@ -104,7 +104,7 @@ func checkDestination(source, dead settings) error {
 	case dead.arn == source.arn:
 		return fmt.Errorf("sqstx: the dead-letter queue %s is the one that is consumed: name another one", dead.arn)
 	case dead.maxSize > 0 && dead.maxSize < source.maxSize:
-		return fmt.Errorf("sqstx: the dead-letter queue %s has MaximumMessageSize %d, and would refuse messages that the source "+
+		return fmt.Errorf("sqstx: the dead-letter queue %s has MaximumMessageSize %d, and would reject messages that the source "+
 			"accepts: set %d or more", dead.arn, dead.maxSize, source.maxSize)
 	case dead.retention > 0 && dead.retention < retention:
 		return fmt.Errorf("sqstx: the dead-letter queue %s has MessageRetentionPeriod %.0f, so dead letters could expire "+

@@ -18,7 +18,7 @@ type Config struct {
 	// of the redrive policy.
 	DeadLetter string
 
-	// Concurrency is how many handlers run at once. Each needs a connection of the Guard's pool. Default 1.
+	// Concurrency is how many handlers run concurrently. Each needs a connection of the Guard's pool. Default 1.
 	Concurrency int
 
 	// Timeout bounds one attempt, including the waits for a connection and for a concurrent duplicate, so it should exceed

@@ -28,7 +28,8 @@ func charge(ctx context.Context, tx pgx.Tx, c Charge) error {
 	return err
 }
 
-// newClient reads three variables. Use sqs.NewFromConfig with config.LoadDefaultConfig for all that AWS knows.
+// newClient reads three environment variables. For other credential sources, use sqs.NewFromConfig with
+// config.LoadDefaultConfig.
 func newClient() *sqs.Client {
 	return sqs.New(sqs.Options{
 		Region: os.Getenv("AWS_REGION"),

@@ -1,5 +1,5 @@
-// Package watermilltx lets handlers of a Watermill router have their effects in PostgreSQL exactly once for each message,
-// whatever publishes and delivers it.
+// Package watermilltx adapts txidem handlers to a Watermill router, so that their effects in PostgreSQL happen exactly once
+// per message with any Pub/Sub.
 //
 //	settle, err := watermilltx.Settle(publisher, "charges.poison")
 //	…
@@ -12,6 +12,5 @@
 //		return err
 //	}
 //
-// The guard is one of package txidem, whose promise this is: an effect made through the transaction happens exactly once per
-// (consumer, message id); everything else that a handler does is at-least-once.
+// The guarantee applies per consumer and message id, to writes through tx. Anything else the handler does is at-least-once.
 package watermilltx

@@ -23,7 +23,7 @@ func charge(ctx context.Context, tx pgx.Tx, msg *message.Message) error {
 	if _, err := tx.Exec(ctx, `INSERT INTO charges (id, body) VALUES ($1, $2)`, msg.UUID, []byte(msg.Payload)); err != nil {
 		return err
 	}
-	// The outbox: there is a receipt when, and only when, the charge is committed.
+	// Transactional outbox: the receipt commits or rolls back with the charge.
 	outbox, err := sql.NewPublisher(sql.TxFromPgx(tx), sql.PublisherConfig{SchemaAdapter: sql.DefaultPostgreSQLSchema{}}, nil)
 	if err != nil {
 		return err
@@ -38,13 +38,13 @@ func printReceipt(ctx context.Context, tx pgx.Tx, msg *message.Message) error {
 
 // shop is a router over the topics of watermill-sql.
 type shop struct {
-	pool      *pgxpool.Pool // of the handlers
-	queues    sql.Beginner  // a pool of its own: a subscriber keeps a connection while its message is handled
+	pool      *pgxpool.Pool // for the handlers
+	queues    sql.Beginner  // a separate pool, because a subscriber holds a connection while its message is handled
 	publisher message.Publisher
 	router    *message.Router
 }
 
-// open makes the tables, and a router without handlers.
+// open creates the tables and a router without handlers.
 func open(ctx context.Context, dsn string) (*shop, error) {
 	pool, err := pgxpool.New(ctx, dsn)
 	if err != nil {
@@ -80,7 +80,7 @@ func open(ctx context.Context, dsn string) (*shop, error) {
 	return &shop{pool: pool, queues: queues, publisher: publisher, router: router}, nil
 }
 
-// consume has the messages of a topic handled.
+// consume registers a handler for a topic.
 func (s *shop) consume(topic, consumer string, handle func(context.Context, pgx.Tx, *message.Message) error) error {
 	guard, err := txidem.New(s.pool, &txidem.Config{Consumer: consumer, RequireID: true})
 	if err != nil {

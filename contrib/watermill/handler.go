@@ -10,13 +10,13 @@ import (
 	"github.com/txidem/txidem-go/txidem"
 )
 
-// Handler makes a handler for Router.AddConsumerHandler from what Wrap and the other wrappers of package txidem return. It
-// passes the message's context on, and a copy of the message: an Ack of the handler's own, before COMMIT, is without effect.
-// [txidem.HeadersFrom] returns the metadata.
+// Handler adapts the result of [txidem.Wrap], or of another wrapper, for Router.AddConsumerHandler. handle receives the
+// message's context and a clone of the message, so calling Ack on it before COMMIT has no effect. [txidem.HeadersFrom]
+// returns the metadata.
 //
-// There is none for handlers that return messages. The router publishes those after COMMIT: when that fails, or the process
-// ends before it, the redelivery is a duplicate, whose handler is not called, and they are lost. Publish in the transaction
-// instead, as the package's example does.
+// Handlers that return messages are not supported. The router publishes those after COMMIT, so a failure or crash at that
+// point would lose them: the redelivery is skipped as a duplicate. Publish in the transaction instead, as the package
+// example does.
 func Handler(handle func(context.Context, *message.Message) error) message.NoPublishHandlerFunc {
 	return func(msg *message.Message) error {
 		clone := msg.CopyWithContext()
@@ -25,7 +25,7 @@ func Handler(handle func(context.Context, *message.Message) error) message.NoPub
 	}
 }
 
-// JSON is [Handler] for a message type of yours, decoded from a JSON payload. An undecodable payload is a permanent error.
+// JSON is [Handler] for your own message type, decoded from a JSON payload. An undecodable payload is a permanent error.
 // A [txidem.HeaderReader] receives the metadata. JSON panics when handle is nil.
 func JSON[M any](handle func(context.Context, M) error) message.NoPublishHandlerFunc {
 	decode := consume.JSON("watermilltx", func(msg *message.Message) ([]byte, txidem.Headers, error) {

@@ -25,19 +25,19 @@ func TestSettingsAreChecked(t *testing.T) {
 		cfg  kafkatx.Config
 		opts []kgo.Opt
 	}{
-		"in a group":        {good, []kgo.Opt{kgo.ConsumerGroup("")}},
-		"AutoCommitMarks":   {good, []kgo.Opt{kgo.DisableAutoCommit()}},
-		"TransactionalID":   {good, []kgo.Opt{kgo.TransactionalID("ledger")}},
-		"ManualFlushing":    {good, []kgo.Opt{kgo.ManualFlushing()}},
-		"has to exist":      {cfg: kafkatx.Config{DeadLetter: "nowhere"}},
-		"topic that is con": {cfg: kafkatx.Config{DeadLetter: q.name}},
-		"another one":       {good, []kgo.Opt{kgo.ConsumeRegex(), kgo.ConsumeTopics(q.name, q.dead)}},
-		"ConsumeTopics":     {good, []kgo.Opt{kgo.ConsumeTopics()}},
-		"DeadLetter is":     {cfg: kafkatx.Config{}},
-		"Concurrency":       {cfg: with(func(c *kafkatx.Config) { c.Concurrency = -1 })},
-		"BatchSize":         {cfg: with(func(c *kafkatx.Config) { c.BatchSize = -1 })},
-		"Timeout":           {cfg: with(func(c *kafkatx.Config) { c.Timeout = -1 })},
-		"GiveUpAfter":       {cfg: with(func(c *kafkatx.Config) { c.GiveUpAfter = -1 })},
+		"must configure a consumer group": {good, []kgo.Opt{kgo.ConsumerGroup("")}},
+		"AutoCommitMarks":                 {good, []kgo.Opt{kgo.DisableAutoCommit()}},
+		"TransactionalID":                 {good, []kgo.Opt{kgo.TransactionalID("ledger")}},
+		"ManualFlushing":                  {good, []kgo.Opt{kgo.ManualFlushing()}},
+		"the topic does not exist":        {cfg: kafkatx.Config{DeadLetter: "nowhere"}},
+		"topic that is con":               {cfg: kafkatx.Config{DeadLetter: q.name}},
+		"another one":                     {good, []kgo.Opt{kgo.ConsumeRegex(), kgo.ConsumeTopics(q.name, q.dead)}},
+		"ConsumeTopics":                   {good, []kgo.Opt{kgo.ConsumeTopics()}},
+		"DeadLetter is":                   {cfg: kafkatx.Config{}},
+		"Concurrency":                     {cfg: with(func(c *kafkatx.Config) { c.Concurrency = -1 })},
+		"BatchSize":                       {cfg: with(func(c *kafkatx.Config) { c.BatchSize = -1 })},
+		"Timeout":                         {cfg: with(func(c *kafkatx.Config) { c.Timeout = -1 })},
+		"GiveUpAfter":                     {cfg: with(func(c *kafkatx.Config) { c.GiveUpAfter = -1 })},
 	} {
 		err := kafkatx.Consume(t.Context(), q.options(c.opts...), refuse, &c.cfg)
 		require.ErrorContains(t, err, want)

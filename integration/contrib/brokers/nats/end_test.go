@@ -105,7 +105,7 @@ func TestHandlersDoNotAnswer(t *testing.T) {
 		for _, err := range []error{
 			msg.Ack(), msg.DoubleAck(ctx), msg.Nak(), msg.NakWithDelay(time.Hour), msg.Term(), msg.TermWithReason("no"),
 		} {
-			assert.ErrorContains(t, err, "not the handler's to answer")
+			assert.ErrorContains(t, err, "a handler must not acknowledge")
 		}
 		if calls == 1 {
 			return errors.New("not committed")

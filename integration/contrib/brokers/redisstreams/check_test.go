@@ -18,18 +18,18 @@ func TestSettingsAreChecked(t *testing.T) {
 	q := newQueue(t)
 	require.NoError(t, q.client.Set(t.Context(), "text", "", 0).Err())
 	for want, change := range map[string]func(*redistx.Config){
-		"Stream is empty":                 func(c *redistx.Config) { c.Stream = "" },
-		"Group is empty":                  func(c *redistx.Config) { c.Group = "" },
-		`DeadLetter is ""`:                func(c *redistx.Config) { c.DeadLetter = "" },
-		`DeadLetter is "charges"`:         func(c *redistx.Config) { c.DeadLetter = "charges" },
-		"DeadLetter text is a string":     func(c *redistx.Config) { c.DeadLetter = "text" },
-		"XGROUP CREATE charges other 0":   func(c *redistx.Config) { c.Group = "other" },
-		"XGROUP CREATE nowhere ledger 0":  func(c *redistx.Config) { c.Stream = "nowhere" },
-		"MinIdle is 100ms":                func(c *redistx.Config) { c.MinIdle = 100 * time.Millisecond },
-		"Concurrency is negative":         func(c *redistx.Config) { c.Concurrency = -1 },
-		"Timeout is negative":             func(c *redistx.Config) { c.Timeout = -1 },
-		"GiveUpAfter is negative":         func(c *redistx.Config) { c.GiveUpAfter = -1 },
-		"look for the groups of stream t": func(c *redistx.Config) { c.Stream = "text" },
+		"Stream is empty":                func(c *redistx.Config) { c.Stream = "" },
+		"Group is empty":                 func(c *redistx.Config) { c.Group = "" },
+		`DeadLetter is ""`:               func(c *redistx.Config) { c.DeadLetter = "" },
+		`DeadLetter is "charges"`:        func(c *redistx.Config) { c.DeadLetter = "charges" },
+		"DeadLetter text is a string":    func(c *redistx.Config) { c.DeadLetter = "text" },
+		"XGROUP CREATE charges other 0":  func(c *redistx.Config) { c.Group = "other" },
+		"XGROUP CREATE nowhere ledger 0": func(c *redistx.Config) { c.Stream = "nowhere" },
+		"MinIdle is 100ms":               func(c *redistx.Config) { c.MinIdle = 100 * time.Millisecond },
+		"Concurrency is negative":        func(c *redistx.Config) { c.Concurrency = -1 },
+		"Timeout is negative":            func(c *redistx.Config) { c.Timeout = -1 },
+		"GiveUpAfter is negative":        func(c *redistx.Config) { c.GiveUpAfter = -1 },
+		"check the groups of stream t":   func(c *redistx.Config) { c.Stream = "text" },
 	} {
 		cfg := config(redistx.Config{})
 		change(cfg)

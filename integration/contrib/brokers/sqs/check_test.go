@@ -21,8 +21,8 @@ func TestSettingsAreChecked(t *testing.T) {
 	}
 	consume("no redrive policy: give it one, or name a queue in Config.DeadLetter", q.url, nil)
 	consume("is the one that is consumed", q.url, &sqstx.Config{DeadLetter: q.url})
-	consume("ask for the settings of the DeadLetter queue", q.url, &sqstx.Config{DeadLetter: q.url + "-away"})
-	consume("ask for the settings of queue", q.url+"-away", nil)
+	consume("read the settings of the DeadLetter queue", q.url, &sqstx.Config{DeadLetter: q.url + "-away"})
+	consume("read the settings of queue", q.url+"-away", nil)
 	consume("Concurrency", q.url, &sqstx.Config{Concurrency: -1})
 	consume("Timeout", q.url, &sqstx.Config{Timeout: -1})
 	consume("Timeout", q.url, &sqstx.Config{Timeout: 12 * time.Hour})
