@@ -13,8 +13,7 @@ import (
 	"github.com/txidem/txidem-go/internal/sqlgen"
 )
 
-// DB is what the migrations need of a connection: *pgxpool.Pool, *pgxpool.Conn and *pgx.Conn have it. They use one
-// connection at a time, so a pool of one is enough.
+// DB is implemented by *pgxpool.Pool, *pgxpool.Conn and *pgx.Conn. Migrations use one connection at a time.
 type DB interface {
 	BeginTx(ctx context.Context, opts pgx.TxOptions) (pgx.Tx, error)
 }
@@ -22,17 +21,18 @@ type DB interface {
 // notNil finds a nil pointer in db too: what a New returns beside its error is usually passed on as one.
 func notNil(db DB) error {
 	if v := reflect.ValueOf(db); !v.IsValid() || v.Kind() == reflect.Pointer && v.IsNil() {
-		return errors.New("migrations: a pool or a connection is needed, got nil")
+		return errors.New("migrations: db must be a pool or a connection, got nil")
 	}
 	return nil
 }
 
-// Report says what a call did. Beside an error it says which version was found, in From and To.
+// Report describes the result of [Apply], [Down] or [DownFrom]. After an error, From and To both hold the version that was
+// found.
 type Report struct {
-	From    int         // version of the schema before; 0 when there was none
-	To      int         // version after
-	Applied []Migration // the steps taken, in order; empty when there was nothing to do, and beside an error
-	Skipped error       // why Apply left out optional steps; usually nil
+	From    int         // the version before the call; 0 if no step was applied
+	To      int         // the version after the call
+	Applied []Migration // the steps applied or reverted, in order; empty after an error
+	Skipped error       // why Apply skipped optional steps; usually nil
 }
 
 // requiredVersion is the last version that a feature depends on. Later steps are optional.
@@ -41,7 +41,7 @@ const requiredVersion = 3
 // unchanged is the Report of a call that has taken no step.
 func unchanged(version int) Report { return Report{From: version, To: version} }
 
-// String is one line for a start-up log.
+// String returns a one-line summary.
 func (r Report) String() string {
 	if r.Skipped != nil {
 		return fmt.Sprintf("txidem schema stays at version %d, without optional steps: %v", r.To, r.Skipped)
@@ -52,21 +52,21 @@ func (r Report) String() string {
 	return fmt.Sprintf("txidem schema migrated from version %d to %d", r.From, r.To)
 }
 
-// Apply brings the schema up to the newest version that this build knows, in one transaction: either all missing steps
-// are applied or none. Of several callers at once one migrates, and the others wait for it and find nothing to do; callers
-// for different databases, schemas or tables do not wait for each other. When the schema is up to date Apply only
-// reads: no lock is taken and no DDL is sent. A schema newer than this build knows is left as it is, so that an older
-// replica can start during a rollout.
+// Apply runs all pending migrations in one transaction. If several callers migrate the same table concurrently, one applies
+// the migrations and the others wait for it. Callers for different tables do not block each other.
 //
-// Step 4 is optional. If it is the only one missing and the role lacks the privileges for it, Apply succeeds and sets
-// [Report.Skipped]. So does an upgrade of a database that would publish the step's new table to logical replication.
+// If the schema is up to date, Apply only reads: it takes no migration lock and sends no DDL. It also accepts a schema that
+// is newer than this release, so that an older instance can start during a rolling deploy.
 //
-// A step that changes the table has to wait for the handlers at work. Whoever comes meanwhile would wait behind it, so it
-// gives way after half a second, and tries again until [Config.LockTimeout] has passed: then it is an error. Try again when
-// the long ones are done.
+// Step 4 is optional. Apply skips it, sets [Report.Skipped] and succeeds in two cases: it is the only pending step and the
+// role lacks the privileges for it, or an upgrade would add its new table to a logical replication publication.
 //
-// An error leaves the schema as it was and no lock behind. The exception is a connection that broke during COMMIT: nobody
-// knows then whether the schema was migrated, and calling Apply again finds out. Apply honours ctx while it waits.
+// A step that alters the table waits for running handlers, and new deliveries queue behind it. Apply therefore waits at most
+// half a second at a time, and retries until [Config.LockTimeout] has passed or ctx ends. After a timeout, call it again
+// when the long transactions have finished.
+//
+// After an error, the schema is unchanged and no lock is held. The exception is a connection lost during COMMIT, whose
+// outcome is unknown. It is safe to call Apply again.
 func Apply(ctx context.Context, db DB, cfg *Config) (Report, error) {
 	c, steps, current, err := cfg.look(ctx, db)
 	if err != nil || current >= len(steps) {
@@ -96,17 +96,19 @@ func (c Config) up(ctx context.Context, tx pgx.Tx, current int, steps []Migratio
 	return report, nil
 }
 
-// Down takes back the newest applied step, in one transaction. Taking back the first step drops the records of every
-// processed message: each message delivered again after that runs again. Taking back the third one leaves the messages that
-// are leased at that moment held for ever: end the leases before. With nothing applied it does nothing. Errors are those of
-// Apply, but when the connection broke during COMMIT ask [Status]: calling Down again may take back one step more, which
-// [DownFrom] does not.
+// Down reverts the latest applied step in one transaction. It does nothing if no step is applied.
+//
+// Reverting step 1 drops all records, so every redelivered message runs again. End all leases before reverting step 3, or
+// their messages stay held indefinitely.
+//
+// Errors are as for [Apply], but if the connection is lost during COMMIT, a second call could revert another step. Check
+// [Status] first, or use [DownFrom].
 func Down(ctx context.Context, db DB, cfg *Config) (Report, error) {
 	return cfg.takeBack(ctx, db, func(current int) bool { return current > 0 })
 }
 
-// DownFrom is [Down] for a schema that was seen at a version, and takes back the step of that version only. Of two callers
-// at once one does, and the other does nothing: its Report says which version there is by now.
+// DownFrom is like [Down], but only if the schema is at the given version. Otherwise it changes nothing and reports the
+// current version, so repeated or concurrent calls revert at most one step.
 func DownFrom(ctx context.Context, db DB, cfg *Config, version int) (Report, error) {
 	return cfg.takeBack(ctx, db, func(current int) bool { return current > 0 && current == version })
 }
@@ -127,8 +129,8 @@ func (c *Config) takeBack(ctx context.Context, db DB, due func(current int) bool
 
 func (c Config) down(ctx context.Context, tx pgx.Tx, current int, steps []Migration) (Report, error) {
 	if newest := len(steps); current > newest {
-		return unchanged(current), c.explain("Down", fmt.Errorf("the schema is at version %d and this build knows only %d: "+
-			"run Down with the build that applied it", current, newest))
+		return unchanged(current), c.explain("Down", fmt.Errorf("the schema is at version %d but the latest in this release is %d: "+
+			"run Down with the release that applied it", current, newest))
 	}
 	m := steps[current-1]
 	if err := c.run(ctx, tx, m, m.Down, c.sql(deleteVersion)); err != nil {
@@ -164,7 +166,7 @@ func (c Config) run(ctx context.Context, tx pgx.Tx, m Migration, text, book stri
 	}
 	tag, err := tx.Exec(ctx, book, m.Version, m.Name)
 	if err == nil && tag.RowsAffected() != 1 {
-		err = fmt.Errorf("the version table has no step %04d_%s: it was changed by somebody else", m.Version, m.Name)
+		err = fmt.Errorf("the version table has no step %04d_%s: it was modified outside this package", m.Version, m.Name)
 	}
-	return c.explain("booking a step", err)
+	return c.explain("updating the version table", err)
 }

@@ -8,31 +8,29 @@ import (
 	"github.com/txidem/txidem-go/internal/sqlgen"
 )
 
-// DefaultLockTimeout is how long a migration waits for each lock when [Config.LockTimeout] is zero: long enough for the
-// other replicas of a rollout to finish theirs, short enough that a forgotten transaction fails the start-up visibly.
+// DefaultLockTimeout is the default for [Config.LockTimeout]. It gives other instances time to finish migrating, and makes
+// startup fail instead of hang behind an abandoned transaction.
 const DefaultLockTimeout = 10 * time.Second
 
-// Config names what to migrate. A nil *Config means every default.
+// Config describes the table to migrate. A nil *Config selects the defaults.
 type Config struct {
-	// Schema is the schema of the table. It must exist: Apply creates tables, not schemas. Default "public".
+	// Schema is the schema of the table. It must already exist. Default "public".
 	Schema string
 
-	// Table is the name of the table. The applied versions are kept beside it in a table of that name followed by
-	// "_migrations". At most 52 bytes, so that this name fits too. Default "txidem_messages".
+	// Table is the name of the record table. Applied versions are stored in a second table with the suffix "_migrations", which
+	// limits the name to 52 bytes. Default "txidem_messages", or "babelqueue_idempotency" if BabelQueue is set.
 	Table string
 
-	// PartitionBy makes the table in partitions by the message's own time, each as long as this. Expiry is dropping one,
-	// which costs next to nothing whatever it holds; but only messages whose time is known can be claimed there, and
-	// [Maintain] must run. A few hundred partitions are fine, so take Week or Month for a long retention. Default: no
-	// partitions.
+	// PartitionBy partitions the table by message time, for txidem.LayoutPartitioned. Expired records are then removed by
+	// dropping whole partitions. Every message needs a time, and [Maintain] must run regularly. For a long retention, choose
+	// Week or Month to stay within a few hundred partitions. Default: not partitioned.
 	PartitionBy Interval
 
-	// BabelQueue makes the table that BabelQueue's consumers use, with the name babelqueue_idempotency unless Table has
-	// another one, for txidem.LayoutBabelQueue. One that is there already is left as it is. Not together with PartitionBy.
-	// Default false: txidem's own.
+	// BabelQueue creates the table that BabelQueue's consumers use, for txidem.LayoutBabelQueue. An existing table is left
+	// unchanged. It cannot be combined with PartitionBy. Default false.
 	BabelQueue bool
 
-	// LockTimeout bounds the wait for each lock, the one that keeps two migrations apart included. It is rounded up to a
+	// LockTimeout limits the wait for each lock, including the advisory lock that serializes migrations. It is rounded up to a
 	// millisecond. Default 10 s ([DefaultLockTimeout]).
 	LockTimeout time.Duration
 }
@@ -57,9 +55,11 @@ func (c *Config) resolve() (Config, error) {
 
 func (c Config) layout() *layout.Layout { return layout.OfMigrations(c.BabelQueue, c.PartitionBy) }
 
+func (c Config) partitioned() bool { return c.layout().Expiry == layout.ByPartition }
+
 func (c Config) validate() error {
 	if c.BabelQueue && c.PartitionBy != 0 {
-		return refusal("BabelQueue", errors.New("does not go with PartitionBy"))
+		return refusal("BabelQueue", errors.New("cannot be combined with PartitionBy"))
 	}
 	for _, err := range []error{
 		refusal("Schema", sqlgen.CheckSchema(c.Schema)),

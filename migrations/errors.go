@@ -10,14 +10,15 @@ import (
 	"github.com/txidem/txidem-go/internal/pgerr"
 )
 
-// ConfigError says which field of a Config, or of MaintainOptions, was refused. Nothing was sent to the server.
+// ConfigError reports an invalid field of [Config] or [MaintainOptions], or an invalid argument. Nothing was sent to the
+// server.
 type ConfigError struct {
 	Field   string // the field's name
 	Problem string // what is wrong with it
 }
 
 func (e *ConfigError) Error() string {
-	return "migrations: " + e.Field + " " + e.Problem + ": correct what migrations was given"
+	return "migrations: " + e.Field + " " + e.Problem
 }
 
 // refusal makes a ConfigError of what is wrong with a field, and nil of nothing.
@@ -28,25 +29,26 @@ func refusal(field string, problem error) error {
 	return &ConfigError{Field: field, Problem: problem.Error()}
 }
 
-// LayoutError says that the table exists with another layout than the Config asks for. Nothing was changed. No migration
-// leads from one layout to another: a table of another name starts empty. Guard.Move of package txidem says how that takes
-// over from a plain one with all that is recorded there.
+// LayoutError reports that the existing table's partitioning does not match the Config. Nothing was changed.
+//
+// Migrations cannot change a table's layout, and a table with a new name starts empty. See docs/partitions.md for moving the
+// records of an unpartitioned table to a partitioned one.
 type LayoutError struct {
 	Schema, Table string
-	Found         string   // what is there
-	PartitionBy   Interval // what the Config says
+	Found         string   // the table's partitioning, such as "no partitions"
+	PartitionBy   Interval // the configured value
 	next          string
 }
 
 func (e *LayoutError) Error() string {
-	return fmt.Sprintf("migrations: table %q of schema %q has %s, and PartitionBy is %s: %s",
+	return fmt.Sprintf("migrations: table %q in schema %q has %s, but PartitionBy is %s: %s",
 		e.Table, e.Schema, e.Found, e.PartitionBy, e.next)
 }
 
 // The next steps after a misfit. A table of another name starts empty.
 const (
-	correctConfig = "set PartitionBy to what is there, or name another Table"
-	replacePlain  = "leave PartitionBy out, or name another Table and have it take over as txidem's Guard.Move says"
+	correctConfig = "set PartitionBy to match the table, or use a different Table"
+	replacePlain  = "unset PartitionBy, or use a different Table and copy the records with Guard.Move (see docs/partitions.md)"
 )
 
 func (c Config) misfit(found, next string) error {
@@ -95,19 +97,19 @@ func (c Config) hint(err error) string {
 	case invalidSchemaName:
 		return fmt.Sprintf(": schema %q does not exist: create it first", c.Schema)
 	case undefinedTable:
-		return fmt.Sprintf(": table %q of schema %q was migrated before and is gone: restore it, or drop its version table too",
+		return fmt.Sprintf(": table %q in schema %q was migrated but no longer exists: restore it, or drop its version table too",
 			c.Table, c.Schema)
 	case lockNotAvailable:
-		return fmt.Sprintf(": another migration or an open transaction held its lock for %s: end it and try again",
+		return fmt.Sprintf(": another migration or an open transaction held a conflicting lock for %s: retry after it has ended",
 			c.LockTimeout.Round(time.Millisecond))
 	case duplicateTable:
-		return fmt.Sprintf(": table %q exists in schema %q and was not made by this package: "+
-			"keep the tool that made it, or name another Table", c.Table, c.Schema)
+		return fmt.Sprintf(": table %q exists in schema %q and was not created by this package: "+
+			"migrate it with the tool that created it, or use a different Table", c.Table, c.Schema)
 	case insufficientRight:
-		return fmt.Sprintf(": the role needs USAGE and CREATE on schema %q, and must own table %q to change it; to "+
-			"read its version, SELECT on the table that the server names", c.Schema, c.Table)
+		return fmt.Sprintf(": the role needs USAGE and CREATE on schema %q, and must own table %q to change it; "+
+			"reading the schema version needs SELECT on the version table", c.Schema, c.Table)
 	case notSupported:
-		return ": where the server is a standby, connect to the primary"
+		return ": if the server is a standby, connect to the primary"
 	default:
 		return ""
 	}

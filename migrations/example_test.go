@@ -14,7 +14,7 @@ import (
 	"github.com/txidem/txidem-go/migrations"
 )
 
-// Each replica calls Apply when it starts: the first one migrates.
+// Every instance calls Apply at startup. Only the first call changes the schema.
 func ExampleApply() {
 	ctx := context.Background()
 	conn, err := pgx.Connect(ctx, os.Getenv(dsnVariable))
@@ -36,7 +36,7 @@ func ExampleApply() {
 	// txidem schema is at version 4: nothing to do <nil>
 }
 
-// Partitions by day. Each replica does this when it starts, before the first message.
+// Create a table with daily partitions. Every instance runs this at startup, before it consumes messages.
 func ExampleMaintain() {
 	ctx := context.Background()
 	pool, err := pgxpool.New(ctx, os.Getenv(dsnVariable))
@@ -59,12 +59,12 @@ func ExampleMaintain() {
 	}}
 	report, err := migrations.Maintain(ctx, pool, cfg, o)
 	fmt.Println(len(report.Created) >= 45, report.Dropped, err)
-	// From then on: go migrations.RunMaintainer(ctx, pool, cfg, time.Hour, o)
+	// Then keep maintenance running: go migrations.RunMaintainer(ctx, pool, cfg, time.Hour, o)
 
 	// Output: true [] <nil>
 }
 
-// The steps as files for goose.
+// Generate migration files for goose.
 func ExampleSQL() {
 	steps, err := migrations.SQL(&migrations.Config{Schema: "shop", Table: "processed"})
 	if err != nil {
@@ -83,9 +83,9 @@ func ExampleSQL() {
 	// 00004_horizon.sql true
 }
 
-// A name that PostgreSQL would not store verbatim is refused before anything is sent.
+// An invalid table name is rejected before any SQL is sent.
 func ExampleConfigError() {
 	_, err := migrations.SQL(&migrations.Config{Table: "two\nlines"})
 	fmt.Println(err)
-	// Output: migrations: Table "two\nlines" has a control character: correct what migrations was given
+	// Output: migrations: Table "two\nlines" has a control character
 }

@@ -5,11 +5,11 @@ import (
 	"time"
 )
 
-// Interval is how much time each partition of a table covers. Partitions begin at midnight UTC, whatever time zone the
-// server or the session has: weeks on Mondays, as in ISO 8601, and months on their first day.
+// Interval is the time range that each partition covers. Partitions start at midnight UTC, regardless of the time zone of
+// the server or session. Weeks start on Monday, and months on their first day.
 type Interval int
 
-// The intervals. The zero value is none of them: a table without partitions.
+// The partition intervals. The zero value means that the table is not partitioned.
 const (
 	Day Interval = iota + 1
 	Week
@@ -47,7 +47,7 @@ func (i Interval) atLeast() time.Duration {
 
 func (i Interval) validate() error {
 	if i < 0 || i > Month {
-		return fmt.Errorf("is %s: it must be Day, Week, Month or nothing", i)
+		return fmt.Errorf("is %s: it must be Day, Week, Month or zero", i)
 	}
 	return nil
 }

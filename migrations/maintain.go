@@ -15,63 +15,61 @@ import (
 	"github.com/txidem/txidem-go/internal/pgerr"
 )
 
-// DefaultAhead is how far ahead partitions are made when [MaintainOptions.Ahead] is zero: maintenance may fail for a
-// fortnight.
+// DefaultAhead is the default for [MaintainOptions.Ahead]. It lets deliveries continue for two weeks without maintenance.
 const DefaultAhead = 14 * 24 * time.Hour
 
 // fortnight is how far back partitions are made at least when records are kept for ever.
 const fortnight = 14 * 24 * time.Hour
 
-// MaintainDB is what [Maintain] needs of a pool: *pgxpool.Pool has it, also behind PgBouncer in transaction mode. It uses
-// one connection at a time. A *pgx.Conn has it too, but Maintain closes a connection whose detaching has to wait; the next
-// call, on another one, goes on.
+// MaintainDB is the database handle that [Maintain] needs. Use a *pgxpool.Pool, directly or through PgBouncer in transaction
+// mode. Maintain uses one connection at a time.
+//
+// A *pgx.Conn also works, but it is closed if detaching a partition has to wait. Call Maintain with a new connection to
+// resume.
 type MaintainDB interface {
 	DB
 	Exec(ctx context.Context, sql string, arguments ...any) (pgconn.CommandTag, error)
 }
 
-// MaintainOptions says which partitions there should be.
+// MaintainOptions configures [Maintain] and [RunMaintainer].
 type MaintainOptions struct {
-	// Retention names every consumer that uses the table, with how long it keeps its records: 0 is for ever. A partition
-	// goes when the longest of them has passed. With one that is for ever, or without any consumer, nothing is dropped. Name
-	// them from the first run on: it makes the partitions of the past, and no later run reaches further back.
-	// Default: no consumer.
+	// Retention maps every consumer of the table to its retention. Partitions are dropped after the longest one. Nothing is
+	// dropped if the map is empty or any value is 0, which means forever. Set it before the first run, which determines how far
+	// into the past partitions exist. Default: empty.
 	Retention map[string]time.Duration
 
-	// OnlyThese says that no other consumer uses the table, so that partitions are dropped without being read. It is for
-	// partitions of which that takes too long. A record of a consumer that was forgotten here, or of a message that is held,
-	// goes with its partition. Default false: they are read.
+	// OnlyThese asserts that Retention lists every consumer, so that partitions are dropped without being scanned. Use it if the
+	// scan takes too long. Records of unlisted consumers and of leased messages are then dropped too. Default false.
 	OnlyThese bool
 
-	// Ahead is how long messages find their partitions without further maintenance. Default 14 days ([DefaultAhead]).
+	// Ahead is how far into the future partitions are created. Default 14 days ([DefaultAhead]).
 	Ahead time.Duration
 
-	// DryRun has [Maintain] report what it would make, drop and revoke, and change nothing: for an operator who sets a
-	// retention for the first time. A transaction in the way is not foreseen. Default false.
+	// DryRun makes [Maintain] report what it would create, drop and revoke, without changing anything. It does not predict lock
+	// conflicts. Default false.
 	DryRun bool
 
-	// Observe is called after each run of [RunMaintainer], with what Maintain returned. Default: errors are logged
-	// through [slog.Default].
+	// Observe receives the result of each run of [RunMaintainer]. Default: errors are logged to [slog.Default].
 	Observe func(MaintainReport, error)
 }
 
-// MaintainReport says what [Maintain] did, beside an error too. Partitions are named without their schema.
+// MaintainReport lists the changes that [Maintain] made, including those before an error. Names are not schema-qualified.
 type MaintainReport struct {
-	Created []string        // the partitions that it has made
-	Dropped []string        // and those that it has dropped
-	Kept    []KeptPartition // those that are older than every retention, and still there
+	Created []string        // partitions created
+	Dropped []string        // partitions dropped
+	Kept    []KeptPartition // expired partitions that were not dropped
 
 	// Revoked lists the privileges removed from partitions. A dry run lists those of existing partitions only.
 	Revoked []Revocation
 }
 
-// KeptPartition is a partition that was not dropped.
+// KeptPartition is an expired partition that was not dropped.
 type KeptPartition struct {
 	Name   string // without its schema
-	Reason string // why it is still there
+	Reason string // why it was kept, as human-readable text
 }
 
-// String is one line for a log.
+// String returns a one-line summary.
 func (r MaintainReport) String() string {
 	text := fmt.Sprintf("txidem partitions: %d created, %d dropped", len(r.Created), len(r.Dropped))
 	kept := make([]string, 0, len(r.Kept))
@@ -87,29 +85,33 @@ func (r MaintainReport) String() string {
 	return text
 }
 
-// Maintain makes the partitions that messages need, and drops those whose records have expired. Any number of replicas may
-// call it at any time, and it may be killed at any point: the next call goes on. No delivery waits for it, however long a
-// handler stays in its transaction; only one of a message that has expired may, for half a second.
+// Maintain creates missing partitions and drops expired ones, by the server's clock. Several instances can call it
+// concurrently. If it is interrupted, the next call resumes its work. It does not block deliveries, however long their
+// handlers run, except that the delivery of an expired message can wait for half a second.
 //
-// Times are those of the server's clock. The first call makes partitions for the past as well, as far back as the longest
-// retention, or a fortnight when something is kept for ever, so that messages of that age can be claimed. Later calls
-// continue from the newest partition, which fills the gap left by any downtime. A past range before that partition is never
-// created: it may have been dropped, and its messages would run twice. A longer retention applies to what is still there.
+// The first call also creates past partitions, covering the longest retention, and at least 14 days if records are kept
+// forever. Later calls continue from the newest partition, which fills the gap left by any downtime. They never create a
+// past range before that partition: it may have been dropped, and its messages would run twice. A longer retention therefore
+// applies only to partitions that still exist.
 //
-// A partition is dropped when it ended longer ago than the longest retention and five minutes, the tolerance for message
-// times ahead of the clock. It is kept, and reported, when it holds a record of a consumer that is not in
-// [MaintainOptions.Retention]; when a message in it is held (processed_at is NULL), for another day at most; and when a
-// transaction is in the way, until a later call. To know the consumers, Maintain reads a partition before it drops it:
-// seconds for ten million records. [MaintainOptions.OnlyThese] spares that.
+// A partition expires when its upper bound is older than the longest retention plus five minutes, the tolerance for message
+// times in the future. An expired partition is kept and listed in [MaintainReport.Kept] if:
 //
-// The role must own the table and have CREATE on its schema. The roles that claim need no rights on partitions.
-// Each call revokes a privilege on a partition if its grantee lacks it on the table, or is subject to row security there.
+//   - it contains a record of a consumer that is not in [MaintainOptions.Retention];
+//   - it contains a leased message (processed_at is NULL), which keeps it for at most one more day; or
+//   - another transaction blocks the drop, in which case a later call retries.
 //
-// If a connection turns out to lead to a standby, as after a failover, and db has a Reset method like *pgxpool.Pool, Maintain
-// resets it and tries once more.
+// The first two checks scan the partition, which takes seconds for ten million records. [MaintainOptions.OnlyThese] skips
+// them.
 //
-// A table that is not partitioned by [Config.PartitionBy], or has a default partition, is a [*LayoutError], and nothing is
-// changed.
+// The role must own the table and have CREATE on its schema. Consumers need no privileges on partitions. Each call revokes a
+// privilege on a partition if its grantee lacks it on the table, or is subject to row security there.
+//
+// If db is connected to a standby, as after a failover, and has a Reset method like *pgxpool.Pool, Maintain resets it and
+// retries once.
+//
+// If the table's partitioning differs from [Config.PartitionBy], or it has a default partition, Maintain returns a
+// [*LayoutError] and changes nothing.
 func Maintain(ctx context.Context, db MaintainDB, cfg *Config, o MaintainOptions) (MaintainReport, error) {
 	m, err := newMaintainer(db, cfg, o)
 	if err = cmp.Or(err, notNil(db)); err != nil {
@@ -134,9 +136,11 @@ func (m *maintainer) run(ctx context.Context) error {
 // onStandby reports whether err is a standby's response to BEGIN READ WRITE.
 func onStandby(err error) bool { return pgerr.State(err) == notSupported }
 
-// RunMaintainer calls [Maintain] at once and then about every so often, until ctx ends, and returns its error. Errors of a
-// run go to [MaintainOptions.Observe] or the log, and the next one tries again. It returns at once, with a *ConfigError, what
-// no run can do. Once an hour is often enough for every interval.
+// RunMaintainer calls [Maintain] immediately and then at the given interval, with 10% jitter, until ctx ends. It then
+// returns ctx.Err(). Hourly runs are enough for any [Interval].
+//
+// A failed run is passed to [MaintainOptions.Observe] or logged, and does not stop later runs. An invalid configuration
+// returns a [*ConfigError] immediately.
 func RunMaintainer(ctx context.Context, db MaintainDB, cfg *Config, every time.Duration, o MaintainOptions) error {
 	if every <= 0 {
 		return refusal("every", fmt.Errorf("is %s: it must be positive", every))
@@ -178,8 +182,8 @@ func newMaintainer(db MaintainDB, cfg *Config, o MaintainOptions) (*maintainer, 
 	if err != nil {
 		return nil, err
 	}
-	if c.PartitionBy == 0 {
-		return nil, refusal("PartitionBy", errors.New("is not set, and only partitions need maintenance"))
+	if !c.partitioned() {
+		return nil, refusal("PartitionBy", errors.New("is not set: Maintain requires a partitioned table"))
 	}
 	if o.Ahead < 0 {
 		return nil, refusal("Ahead", fmt.Errorf("is %s: it must not be negative", o.Ahead))
@@ -193,7 +197,7 @@ func newMaintainer(db MaintainDB, cfg *Config, o MaintainOptions) (*maintainer, 
 		o.Ahead = DefaultAhead
 	}
 	if longest, _ := o.longest(); longest/c.PartitionBy.atLeast() > maxPartitions {
-		return nil, refusal("Retention", fmt.Errorf("of %s makes more than %d partitions: take a longer PartitionBy, or 0 for ever",
+		return nil, refusal("Retention", fmt.Errorf("of %s needs more than %d partitions: use a longer PartitionBy, or 0 to keep records forever",
 			longest, maxPartitions))
 	}
 	return &maintainer{Config: c, db: db, o: o}, nil

@@ -40,7 +40,7 @@ func (m *maintainer) create(ctx context.Context) error {
 }
 
 func (m *maintainer) createSome(ctx context.Context) (created []string, revoked []Revocation, err error) {
-	err = m.locked(ctx, "making partitions", func(tx pgx.Tx, t table) error {
+	err = m.locked(ctx, "creating partitions", func(tx pgx.Tx, t table) error {
 		missing := m.missing(t)
 		if !m.o.DryRun {
 			missing = missing[:min(createAtOnce, len(missing))]
@@ -67,7 +67,7 @@ func (m *maintainer) attach(ctx context.Context, tx pgx.Tx, partitions []partiti
 	}
 	_, err := tx.Exec(ctx, text.String())
 	if pgerr.State(err) == duplicateTable {
-		return &failure{doing: "making partitions", cause: err, hint: ": rename what has the name of a partition"}
+		return &failure{doing: "creating partitions", cause: err, hint: ": rename the conflicting relation"}
 	}
 	return err
 }
@@ -122,7 +122,7 @@ func (m *maintainer) locked(ctx context.Context, doing string, fn func(tx pgx.Tx
 		}
 		t, err := m.inspect(ctx, tx)
 		if err == nil && !t.exists {
-			err = fmt.Errorf("table %q of schema %q does not exist: call Apply first", m.Table, m.Schema)
+			err = fmt.Errorf("table %q in schema %q does not exist: call Apply first", m.Table, m.Schema)
 		}
 		if err != nil {
 			return err

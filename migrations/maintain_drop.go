@@ -55,7 +55,7 @@ func (m *maintainer) drop(ctx context.Context) error {
 	}
 	var halfDone, old []partition
 	var cutoff time.Time
-	err := m.locked(ctx, "looking for old partitions", func(_ pgx.Tx, t table) error {
+	err := m.locked(ctx, "listing expired partitions", func(_ pgx.Tx, t table) error {
 		cutoff = t.now.Add(-longest - sqlgen.FutureTolerance)
 		for _, p := range t.partitions {
 			if p.halfDone() {
@@ -88,7 +88,7 @@ func (m *maintainer) dropOne(ctx context.Context, p partition, cutoff time.Time)
 		err = m.remove(ctx, p)
 	}
 	if ctx.Err() == nil && inTheWay(err) {
-		reason, err = "a transaction is in the way, a later run goes on", nil
+		reason, err = "blocked by another transaction, will be retried on the next run", nil
 	}
 	if reason != "" {
 		m.report.Kept = append(m.report.Kept, KeptPartition{Name: p.name, Reason: reason})

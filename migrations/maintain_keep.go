@@ -35,7 +35,7 @@ func (m *maintainer) reasonToKeep(ctx context.Context, p partition, cutoff time.
 		var alone bool
 		err := tx.QueryRow(ctx, readAlone, m.Schema, m.Table).Scan(nil, nil, nil, &alone)
 		if err == nil && !alone {
-			reason = "another replica looks after old partitions"
+			reason = "another instance is checking expired partitions"
 			return nil
 		}
 		if err == nil {
@@ -56,7 +56,7 @@ func (m *maintainer) read(ctx context.Context, tx pgx.Tx, p partition, heldCount
 		return "", err
 	}
 	if _, known := m.o.Retention[consumer]; known {
-		return "a message is held", nil
+		return "it contains a leased message", nil
 	}
 	return fmt.Sprintf("consumer %q is not in Retention", consumer), nil
 }

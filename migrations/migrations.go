@@ -1,34 +1,28 @@
-// Package migrations creates and upgrades the table in which txidem keeps its records.
+// Package migrations creates and upgrades txidem's tables, and maintains their partitions.
 //
-// Programs call [Apply] when they start; any number of replicas may do so at once.
+// Call [Apply] at startup. All functions are safe for concurrent use, including from several processes.
 //
-// # With another tool
+// # Using another migration tool
 //
-// People who keep their schema in a tool of their own take the SQL text instead. [SQL] returns the text of each step, up
-// and down, rendered for the names of a [Config]; [FS] holds the same for the default names, as files named
-// NNNN_name.up.sql and NNNN_name.down.sql. The text is plain SQL without transaction control, so that a tool can run it in
-// a transaction of its own, and without the annotations of any tool:
+// [SQL] returns the up and down SQL of each migration for a [Config]. [FS] contains the same SQL for the default Config, in
+// files named NNNN_name.up.sql and NNNN_name.down.sql. It has no transaction control or tool annotations, and sets no
+// lock_timeout.
 //
-//   - psql runs a step by psql -1 -v ON_ERROR_STOP=1 -f;
-//   - golang-migrate reads FS as it is, by its iofs source;
-//   - goose wants both directions in one file, Up below a line "-- +goose Up" and Down below a line "-- +goose Down";
-//   - tern wants both in one file, with its line "---- create above / drop below ----" between them;
-//   - for others, Up is what to run, once, in the order of the versions.
+//   - psql: run each file with psql -1 -v ON_ERROR_STOP=1 -f.
+//   - golang-migrate: pass FS to the iofs source.
+//   - goose: put both directions in one file, under "-- +goose Up" and "-- +goose Down".
+//   - tern: put both directions in one file, separated by "---- create above / drop below ----".
+//   - Other tools: run each Up once, in version order.
 //
-// The command in cmd/txidem writes the files of these tools: txidem migrate print --format goose --dir db/migrations.
+// The CLI can write these files: txidem migrate print --format goose --dir db/migrations.
 //
-// Use one way or the other: the version table is kept by this package alone, and a schema made by another tool has none.
-//
-// [FS] is for a table without partitions; SQL renders the other one as well.
+// Do not combine Apply with another tool. Apply tracks migrations in its own version table, which other tools do not update.
 //
 // # Partitions
 //
-// With [Config.PartitionBy] the table is partitioned by the message's own time. [Maintain] makes partitions ahead and drops
-// those whose records have expired: call it once after Apply, before the first message, and keep [RunMaintainer] running.
-// [MaintainOptions] have to name each consumer with its retention, or nothing is dropped. A plain table that is there
-// already is replaced as Guard.Move of package txidem says.
-//
-// All functions are safe for concurrent use.
+// [Config.PartitionBy] partitions the table by message time. [Maintain] creates future partitions and drops expired ones.
+// Call it after Apply and before the first message, then keep [RunMaintainer] running. Partitions are dropped only if
+// [MaintainOptions.Retention] lists their consumers. To replace an existing unpartitioned table, see docs/partitions.md.
 package migrations
 
 import (
@@ -42,9 +36,8 @@ import (
 	"github.com/txidem/txidem-go/internal/sqlgen"
 )
 
-// FS holds the migration files. They are valid as they stand for the default schema and table. Those in the folders
-// "partitioned" and "babelqueue" take the place of the ones with the same name where [Config.PartitionBy] or
-// [Config.BabelQueue] is set.
+// FS contains the migration files for the table public.txidem_messages. If [Config.PartitionBy] or [Config.BabelQueue] is set,
+// the files in the directory "partitioned" or "babelqueue" override the top-level files of the same name.
 //
 //go:embed *.sql partitioned/*.sql babelqueue/*.sql
 var FS embed.FS
@@ -53,12 +46,12 @@ var FS embed.FS
 type Migration struct {
 	Version int    // 1, 2, 3 …
 	Name    string // the part of the file name after the number
-	Up      string // SQL that takes the schema from Version-1 to Version
-	Down    string // SQL that takes it back
+	Up      string // SQL that migrates the schema from Version-1 to Version
+	Down    string // SQL that reverts Up
 }
 
-// SQL returns all migrations in order, rendered for the schema and table of cfg. A nil cfg means the default names.
-// It fails for names that PostgreSQL would not store verbatim.
+// SQL returns all migrations for cfg in version order. A nil cfg selects the defaults. An invalid cfg, such as a name that
+// PostgreSQL would truncate, returns a [*ConfigError].
 func SQL(cfg *Config) ([]Migration, error) {
 	c, err := cfg.resolve()
 	if err != nil {
@@ -98,7 +91,7 @@ func (c Config) step(upFile string) (Migration, error) {
 	return Migration{Version: version, Name: name, Up: up, Down: down}, err
 }
 
-// file returns the path of the file of that name for the layout of the table.
+// file returns the path of a migration file for the table's layout.
 func (c Config) file(name string) string {
 	override := path.Join(c.layout().Migrations, name)
 	if _, err := fs.Stat(FS, override); err == nil {

@@ -92,7 +92,7 @@ func TestConfigRefusesByName(t *testing.T) {
 		require.ErrorAs(t, err, &refused)
 		require.Equal(t, field, refused.Field)
 		require.NotEmpty(t, refused.Problem)
-		require.EqualError(t, err, "migrations: "+field+" "+refused.Problem+": correct what migrations was given")
+		require.EqualError(t, err, "migrations: "+field+" "+refused.Problem)
 	}
 }
 

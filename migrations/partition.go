@@ -82,16 +82,16 @@ func (c Config) inspect(ctx context.Context, tx pgx.Tx) (table, error) {
 	t.exists = kind != ""
 	switch {
 	case err != nil || !t.exists:
-		return t, c.explain("looking for the table", err)
-	case kind != partitioned && c.PartitionBy != 0:
+		return t, c.explain("inspecting the table", err)
+	case kind != partitioned && c.partitioned():
 		return t, c.misfit("no partitions", replacePlain)
-	case kind == partitioned && c.PartitionBy == 0:
+	case kind == partitioned && !c.partitioned():
 		return t, c.misfit("partitions", correctConfig)
 	case kind != partitioned:
 		return t, nil
 	}
 	t.partitions, err = c.partitions(ctx, tx)
-	return t, c.explain("looking for partitions", err)
+	return t, c.explain("listing partitions", err)
 }
 
 // partitioned is the relkind of a table with partitions.

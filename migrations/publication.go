@@ -9,8 +9,9 @@ import (
 	"github.com/txidem/txidem-go/internal/sqlgen"
 )
 
-var errPublished = errors.New("migrations: a publication would include the new table of step 4, and stop subscribers that " +
-	"lack it: create the table, empty, on each subscriber and then here (txidem migrate print --after 3), and migrate again")
+var errPublished = errors.New("migrations: a publication would include the new table of step 4, which would stop replication " +
+	"on subscribers that lack it: create the empty table on each subscriber and then on this server " +
+	"(txidem migrate print --after 3), and migrate again")
 
 // publishesQuery finds a publication that includes the version table without naming it, and so includes new tables too.
 const publishesQuery = `SELECT to_regclass($1::text) IS NULL AND EXISTS (
@@ -26,7 +27,7 @@ func (c Config) upUnlessPublished(ctx context.Context, tx pgx.Tx, current int, s
 		horizon, versions := sqlgen.Qualify(c.Schema, sqlgen.HorizonTable(c.Table)), sqlgen.VersionTable(c.Table)
 		err := tx.QueryRow(ctx, publishesQuery, horizon, c.Schema, versions, sqlgen.Qualify(c.Schema, versions)).Scan(&published)
 		if err != nil {
-			return unchanged(current), c.explain("read the publications", err)
+			return unchanged(current), c.explain("reading the publications", err)
 		}
 	}
 	if !published {

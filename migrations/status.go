@@ -5,26 +5,26 @@ import (
 	"fmt"
 )
 
-// State is what [Status] found.
+// State is the result of [Status].
 type State struct {
-	Current int         // version of the schema; 0 when no step was applied by this package
-	Newest  int         // newest version that this build knows
-	Pending []Migration // the steps that Apply would take, in order
+	Current int         // the schema version; 0 if this package has applied no step
+	Newest  int         // the latest version in this release
+	Pending []Migration // the steps that Apply would run, in order
 }
 
-// String is one line for a log or a command.
+// String returns a one-line summary.
 func (s State) String() string {
 	switch {
 	case len(s.Pending) > 0:
 		return fmt.Sprintf("txidem schema is at version %d of %d: %d to apply", s.Current, s.Newest, len(s.Pending))
 	case s.Current > s.Newest:
-		return fmt.Sprintf("txidem schema is at version %d, newer than the %d that this build knows", s.Current, s.Newest)
+		return fmt.Sprintf("txidem schema is at version %d, newer than this release's version %d", s.Current, s.Newest)
 	default:
 		return fmt.Sprintf("txidem schema is at version %d: up to date", s.Current)
 	}
 }
 
-// Status says which version the schema has and which steps are missing. It only reads and takes no lock.
+// Status returns the schema version and the pending migrations. It only reads, and does not take the migration lock.
 func Status(ctx context.Context, db DB, cfg *Config) (State, error) {
 	_, steps, current, err := cfg.look(ctx, db)
 	if err != nil {

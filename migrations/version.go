@@ -47,12 +47,12 @@ var (
 func (c Config) locked(
 	ctx context.Context, db DB, found int, fn func(tx pgx.Tx, current int) (Report, error),
 ) (report Report, err error) {
-	doing := "a transaction"
+	doing := "beginning a transaction"
 	err = pgx.BeginTxFunc(ctx, db, migrating, func(tx pgx.Tx) error {
 		if found, err = c.lock(ctx, tx, found); err != nil {
 			return err
 		}
-		doing = "COMMIT (Status says whether it was done)"
+		doing = "COMMIT (call Status to check the outcome)"
 		report, err = fn(tx, found)
 		return err
 	})
@@ -76,7 +76,7 @@ func (c Config) lock(ctx context.Context, tx pgx.Tx, found int) (int, error) {
 // takeLock keeps migrations and maintenance of one table apart until the transaction ends, and bounds its waits for locks.
 func (c Config) takeLock(ctx context.Context, tx pgx.Tx) error {
 	_, err := tx.Exec(ctx, takeLock, sqlgen.Timeout(c.LockTimeout), c.Schema, c.Table)
-	return c.explain("the migration lock", err)
+	return c.explain("acquiring the migration lock", err)
 }
 
 // createVersions looks first: CREATE TABLE IF NOT EXISTS wants the CREATE privilege even when there is nothing to create.
@@ -84,7 +84,7 @@ func (c Config) createVersions(ctx context.Context, tx pgx.Tx) error {
 	var exists bool
 	err := tx.QueryRow(ctx, tableExists, c.Schema, sqlgen.VersionTable(c.Table)).Scan(&exists)
 	if err != nil || exists {
-		return c.explain("looking for the version table", err)
+		return c.explain("checking for the version table", err)
 	}
 	_, err = tx.Exec(ctx, c.sql(createVersions))
 	return c.explain("creating the version table", err)
@@ -97,14 +97,14 @@ func (c Config) readVersion(ctx context.Context, db DB) (int, error) {
 		current, err = c.version(ctx, tx)
 		return err
 	})
-	return current, c.explain("reading the version of the schema", err)
+	return current, c.explain("reading the schema version", err)
 }
 
 func (c Config) version(ctx context.Context, tx pgx.Tx) (int, error) {
 	var exists bool
 	err := tx.QueryRow(ctx, tableExists, c.Schema, sqlgen.VersionTable(c.Table)).Scan(&exists)
 	if err != nil || !exists {
-		return 0, c.explain("looking for the version table", err)
+		return 0, c.explain("checking for the version table", err)
 	}
 	var current int
 	err = tx.QueryRow(ctx, c.sql(maxVersion)).Scan(&current)

@@ -108,7 +108,7 @@ func TestMigrationBehindALock(t *testing.T) {
 	_, err = migrations.Apply(t.Context(), w.Pool, &migrations.Config{Table: "messages", LockTimeout: 50 * time.Millisecond})
 	fixture.RequireState(t, "55P03", err)
 	require.ErrorContains(t, err, "the migration lock")
-	require.ErrorContains(t, err, "held its lock for 50ms")
+	require.ErrorContains(t, err, "held a conflicting lock for 50ms")
 
 	stuck.end(t)
 	report, err := migrations.Apply(t.Context(), w.Pool, &migrations.Config{Table: "messages"})
@@ -151,7 +151,7 @@ func TestFailingStep(t *testing.T) {
 			w.Exec(create)
 			_, err := migrations.Apply(t.Context(), w.Pool, cfg)
 			fixture.RequireState(t, "42P07", err)
-			require.ErrorContains(t, err, `table "messages" exists in schema "public" and was not made by this package`)
+			require.ErrorContains(t, err, `table "messages" exists in schema "public" and was not created by this package`)
 			require.Zero(t, advisoryLocks(w))
 			require.Zero(t, w.Count(`SELECT count(*) FROM pg_class WHERE relname = 'messages_migrations'`), "nothing is half done")
 
@@ -260,7 +260,7 @@ func TestMigrationBehindAHandler(t *testing.T) {
 	w.WaitForLockWaiters(1)
 	report, err = migrations.Apply(t.Context(), w.Pool, &migrations.Config{LockTimeout: 50 * time.Millisecond})
 	fixture.RequireState(t, "55P03", err)
-	require.ErrorContains(t, err, "migrations: the migration lock: ")
+	require.ErrorContains(t, err, "migrations: acquiring the migration lock: ")
 	require.Equal(t, migrations.Report{From: 1, To: 1}, report)
 	h.End(nil)
 	require.NoError(t, h.Err)
@@ -282,7 +282,7 @@ func TestMigrationWhoseCommitIsLost(t *testing.T) {
 			w := fixture.New(t)
 			cfg := &migrations.Config{Table: "messages"}
 			report, err := migrations.Apply(t.Context(), poolThatLosesCommit(w, c.direction), cfg)
-			require.ErrorContains(t, err, "migrations: COMMIT (Status says whether it was done): ")
+			require.ErrorContains(t, err, "migrations: COMMIT (call Status to check the outcome): ")
 			require.Equal(t, migrations.Report{}, report)
 
 			state, err := migrations.Status(t.Context(), w.Pool, cfg)
@@ -374,11 +374,11 @@ func TestMigrationErrorsAreOneLine(t *testing.T) {
 		cfg  *migrations.Config
 		want string
 	}{
-		"no server":    {t.Context(), unreachable(t), nil, "reading the version of the schema: "},
+		"no server":    {t.Context(), unreachable(t), nil, "reading the schema version: "},
 		"ended":        {ended, w.Pool, nil, "context canceled"},
 		"no schema":    {t.Context(), w.Pool, &migrations.Config{Schema: "nowhere"}, "create it first"},
-		"taken":        {t.Context(), w.Pool, &migrations.Config{Table: "taken"}, "was not made by this package"},
-		"table gone":   {t.Context(), w.Pool, &migrations.Config{Table: "gone"}, "was migrated before and is gone"},
+		"taken":        {t.Context(), w.Pool, &migrations.Config{Table: "taken"}, "was not created by this package"},
+		"table gone":   {t.Context(), w.Pool, &migrations.Config{Table: "gone"}, "was migrated but no longer exists"},
 		"refused name": {t.Context(), w.Pool, &migrations.Config{Schema: "a\nb"}, "control character"},
 	} {
 		_, err := migrations.Apply(c.ctx, c.db, c.cfg)
@@ -607,7 +607,7 @@ func TestSchemaNewerThanThisBuild(t *testing.T) {
 	require.Contains(t, state.String(), "newer than")
 
 	report, err = migrations.Down(t.Context(), w.Pool, nil)
-	require.ErrorContains(t, err, fmt.Sprintf("version %d and this build knows only %d", future, future-1))
+	require.ErrorContains(t, err, fmt.Sprintf("version %d but the latest in this release is %d", future, future-1))
 	require.Equal(t, future, report.To)
 	require.Equal(t, future, w.Count(`SELECT max(version) FROM txidem_messages_migrations`))
 	w.RequireOutcome(txidem.Duplicate, "m", w.OK)
@@ -643,7 +643,7 @@ func TestSchemaMadeByAnotherTool(t *testing.T) {
 			w.UseOnce("messages")
 
 			_, err = migrations.Apply(t.Context(), w.Pool, &migrations.Config{Table: "messages"})
-			require.ErrorContains(t, err, "was not made by this package: keep the tool that made it")
+			require.ErrorContains(t, err, "was not created by this package: migrate it with the tool that created it")
 			w.RequireOutcome(txidem.Duplicate, "kept", w.OK)
 
 			for i := range steps {
@@ -749,7 +749,7 @@ func TestTamperedVersionTable(t *testing.T) {
 	w := fixture.New(t)
 	w.Exec(`UPDATE txidem_messages_migrations SET name = 'other'`)
 	_, err := migrations.Down(t.Context(), w.Pool, nil)
-	require.ErrorContains(t, err, "changed by somebody else")
+	require.ErrorContains(t, err, "modified outside this package")
 	w.Exec(`UPDATE txidem_messages_migrations SET version = -version`)
 	_, err = migrations.Status(t.Context(), w.Pool, nil)
 	require.ErrorContains(t, err, "not written by this package")

@@ -95,7 +95,7 @@ func TestHeldMessageKeepsItsPartition(t *testing.T) {
 	p.requireClaims(9*day, 8*day, 7*day, 6*day, 5*day, 4*day)
 	p.Exec(`UPDATE messages SET processed_at = NULL`)
 	report := p.expire(4 * day)
-	require.Equal(t, []migrations.KeptPartition{{Name: p.names()[0], Reason: "a message is held"}}, report.Kept)
+	require.Equal(t, []migrations.KeptPartition{{Name: p.names()[0], Reason: "it contains a leased message"}}, report.Kept)
 	require.Len(t, report.Dropped, 5)
 }
 
@@ -169,7 +169,7 @@ func TestPartitionsExpireBehindAnOldSnapshot(t *testing.T) {
 		require.Empty(t, report.Dropped)
 		var kept []string
 		for _, k := range report.Kept {
-			require.Equal(t, "a transaction is in the way, a later run goes on", k.Reason)
+			require.Equal(t, "blocked by another transaction, will be retried on the next run", k.Reason)
 			kept = append(kept, k.Name)
 		}
 		require.Equal(t, names[:3], kept)

@@ -47,10 +47,10 @@ func TestLayoutsAreNotMixed(t *testing.T) {
 		cfg  migrations.Config
 		want string
 	}{
-		{migrations.Config{PartitionBy: migrations.Day}, `"txidem_messages" of schema "public" has no partitions`},
-		{migrations.Config{Table: "messages"}, `has partitions, and PartitionBy is not set: set PartitionBy to what is there`},
-		{migrations.Config{Table: "messages", PartitionBy: migrations.Day}, `has partitions by Week, and PartitionBy is Day`},
-		{migrations.Config{Table: "messages", PartitionBy: migrations.Month}, `has partitions by Week, and PartitionBy is Month`},
+		{migrations.Config{PartitionBy: migrations.Day}, `"txidem_messages" in schema "public" has no partitions`},
+		{migrations.Config{Table: "messages"}, `has partitions, but PartitionBy is not set: set PartitionBy to match the table`},
+		{migrations.Config{Table: "messages", PartitionBy: migrations.Day}, `has partitions by Week, but PartitionBy is Day`},
+		{migrations.Config{Table: "messages", PartitionBy: migrations.Month}, `has partitions by Week, but PartitionBy is Month`},
 	} {
 		_, applyErr := migrations.Apply(t.Context(), p.Pool, &c.cfg)
 		_, statusErr := migrations.Status(t.Context(), p.Pool, &c.cfg)
@@ -110,7 +110,7 @@ func TestNameOfAPartitionIsTaken(t *testing.T) {
 	_, err := migrations.Maintain(t.Context(), p.Pool, p.cfg, keeping(day))
 	fixture.RequireState(t, "42P07", err)
 	require.ErrorContains(t, err, "already exists")
-	require.ErrorContains(t, err, "rename what has the name of a partition")
+	require.ErrorContains(t, err, "rename the conflicting relation")
 	require.Empty(t, p.names())
 }
 
@@ -158,7 +158,7 @@ func TestRunMaintainer(t *testing.T) {
 	o.Observe = func(_ migrations.MaintainReport, err error) { told <- err }
 	ended := make(chan error)
 	go func() { ended <- migrations.RunMaintainer(ctx, w.Pool, cfg, time.Millisecond, o) }()
-	require.ErrorContains(t, <-told, `table "messages" of schema "public" does not exist: call Apply first`)
+	require.ErrorContains(t, <-told, `table "messages" in schema "public" does not exist: call Apply first`)
 	_, err := migrations.Apply(t.Context(), w.Pool, cfg)
 	require.NoError(t, err)
 	for err = <-told; err != nil; err = <-told {
