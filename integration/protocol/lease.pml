@@ -35,7 +35,8 @@ chan late = [FAULTS] of { mtype, byte /* token */ };
 #define OF(t) (token == t)
 #endif
 
-/* The conditions of Complete and Release in internal/sqlgen/lease.go. The mutant uses Confirm instead of Complete. */
+/* The conditions of Complete and Release in internal/sqlgen/sql/lease.sql.tmpl.
+ * The mutant uses Confirm instead of Complete. */
 #ifdef END_IS_FINAL
 #define CONFIRMS(t) (OF(t) && (record == processed || record == held && live))
 #else
