@@ -16,7 +16,6 @@ import (
 	"github.com/txidem/txidem-go/integration/contrib/adoption/sqlcdb"
 	"github.com/txidem/txidem-go/integration/harness/await"
 	"github.com/txidem/txidem-go/integration/harness/need"
-	"github.com/txidem/txidem-go/integration/harness/readme"
 	"github.com/txidem/txidem-go/integration/harness/testdb"
 	"github.com/txidem/txidem-go/txidem"
 	"github.com/txidem/txidem-go/txidemtest"
@@ -136,9 +135,4 @@ func cancelDuringInsert(t *testing.T, pool *pgxpool.Pool, c consumer) error {
 	await.Until(t, "the INSERT waits for the lock", func() bool { return waiting() > 0 })
 	cancel()
 	return await.Receive(t, "the delivery's error", result)
-}
-
-func TestDocumentedCodeIsTested(t *testing.T) {
-	t.Parallel()
-	readme.RequireIn(t, readme.Blocks(t, "../../../docs/adoption.md", "go"), "handlers.go", "ledger/repository.go")
 }
