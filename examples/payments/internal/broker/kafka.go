@@ -21,7 +21,7 @@ const (
 	kafkaPartitions = 12
 )
 
-// consumeKafka has a worker that replaces another one take over its partitions at once, by the InstanceID.
+// consumeKafka sets an InstanceID, so that a replacement worker takes over a killed worker's partitions immediately.
 func consumeKafka(ctx context.Context, q Queue, handle payment.Handler) error {
 	return kafkatx.Consume(ctx, []kgo.Opt{
 		kgo.SeedBrokers(q.Address),
