@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"image/color"
 	"slices"
@@ -10,72 +11,48 @@ import (
 	"gonum.org/v1/plot/plotter"
 	"gonum.org/v1/plot/plotutil"
 	"gonum.org/v1/plot/vg"
+
+	"github.com/txidem/txidem-go/integration/bench/results"
 )
 
-// bar is one line of the chart: the time of a message, where a plain transaction takes 1.
-type bar struct {
-	name  string
-	value float64
-}
+// bars are the APIs in the chart, from the bottom up. The methods serve [plotter.NewBarChart] and [plotter.NewXErrorBars].
+type bars []results.Figures
 
-// bars are those of one worker at 1 ms, from the bottom up.
-func (r *Report) bars() []bar {
-	var all []bar
-	for _, c := range r.Cells {
-		if c.Place != oneMilli || c.Workers != 1 || c.Duplicates != 0 || len(all) > 0 {
-			continue
-		}
-		for _, f := range c.Figures {
-			all = append([]bar{{f.Contender, f.P50Ratio / float64(f.Batch)}}, all...)
+func barsOf(r *results.Report) bars {
+	var all bars
+	for _, f := range slices.Backward(r.Cell(results.OneMilli).Figures) {
+		if f.Group == results.API {
+			all = append(all, f)
 		}
 	}
 	return all
 }
 
-// The chart's colours stand for the kinds of contenders. The background is white, in dark themes as well.
-var barColors = []struct {
-	kind  string
-	color color.Color
-}{
-	{"no dedupe", color.Gray{150}},
-	{"dedupe by hand", color.RGBA{R: 214, G: 96, B: 77, A: 255}},
-	{"txidem", color.RGBA{R: 33, G: 113, B: 181, A: 255}},
+func (b bars) Len() int                { return len(b) }
+func (b bars) Value(i int) float64     { return b[i].Latency.Median }
+func (b bars) XY(i int) (x, y float64) { return b.Value(i), float64(i) }
+
+func (b bars) XError(i int) (below, above float64) {
+	r := b[i].Latency
+	if r.High == 0 {
+		return 0, 0
+	}
+	return r.Median - r.Low, r.High - r.Median
 }
 
-// kindOf is an index of barColors.
-func kindOf(contender string) int {
-	byHand := []string{bareClaimName, bareStatementName, handClaimedName, handSeenName, handRowsName}
-	switch {
-	case strings.HasSuffix(contender, "no dedupe"):
-		return 0
-	case slices.Contains(byHand, contender):
-		return 1
-	default:
-		return 2
+// addBars draws the ratios and their confidence intervals.
+func addBars(p *plot.Plot, b bars) error {
+	chart, chartErr := plotter.NewBarChart(b, barWidth)
+	intervals, intervalsErr := plotter.NewXErrorBars(b)
+	if err := errors.Join(chartErr, intervalsErr); err != nil {
+		return err
 	}
-}
-
-// addBars adds one set of bars for each colour, with zeros where another colour is.
-func addBars(p *plot.Plot, bars []bar) error {
-	for kind, look := range barColors {
-		values := make(plotter.Values, len(bars))
-		for i, b := range bars {
-			if kindOf(b.name) == kind {
-				values[i] = b.value
-			}
-		}
-		chart, err := plotter.NewBarChart(values, barWidth)
-		if err != nil {
-			return err
-		}
-		chart.Horizontal, chart.Color, chart.LineStyle.Width = true, look.color, 0
-		p.Add(chart)
-		p.Legend.Add(look.kind, chart)
-	}
+	chart.Horizontal, chart.Color, chart.LineStyle.Width = true, color.RGBA{R: 107, G: 174, B: 214, A: 255}, 0
+	p.Add(chart, intervals)
 	return nil
 }
 
-// addLimit marks the time of the plain transaction beside each bar, and not on the lines of the labels.
+// addLimit marks the baseline on each bar, and not on the lines of the labels.
 func addLimit(p *plot.Plot, bars int) error {
 	for i := range bars {
 		y := float64(i)
@@ -91,11 +68,11 @@ func addLimit(p *plot.Plot, bars int) error {
 
 // addLabels puts each bar's name and number on a line of their own above it. They begin at the left edge and have the
 // whole width, so that they fit in whatever font they are shown.
-func addLabels(p *plot.Plot, bars []bar) error {
+func addLabels(p *plot.Plot, bars bars) error {
 	at := plotter.XYLabels{XYs: make(plotter.XYs, len(bars)), Labels: make([]string, len(bars))}
 	for i, b := range bars {
 		at.XYs[i] = plotter.XY{X: 0, Y: float64(i)}
-		at.Labels[i] = fmt.Sprintf("%s: %.3g", b.name, b.value)
+		at.Labels[i] = fmt.Sprintf("%s vs. %s: %s", b.Name, strings.ToLower(b.Baseline), b.Latency)
 	}
 	labels, err := plotter.NewLabels(at)
 	if err != nil {

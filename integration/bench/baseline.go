@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"context"
+	"errors"
 
 	"github.com/jackc/pgx/v5"
 
@@ -18,25 +19,21 @@ SELECT id, $2::text, now() FROM unnest($1::text[]) AS id
 ON CONFLICT (message_id, consumer) DO NOTHING RETURNING message_id`
 	handClaimAndEffect = `WITH claim AS (` + handClaim + ` RETURNING 1)
 INSERT INTO bench_effects (message_id, cents) SELECT $1::text, $3::bigint FROM claim`
-	handSeen = `SELECT EXISTS (SELECT FROM txidem_messages WHERE message_id = $1::text AND consumer = $2::text)`
 )
-
-// baselines are what is written without the library: the limits, which do not dedupe, and the usual ways.
-func (c *client) baselines() []contender {
-	return []contender{
-		single(plainName, false, c.plain),
-		single(autocommitName, false, c.autocommit),
-		{name: plainRowsName, batch: 100, deliver: c.plainRows},
-		single(bareClaimName, true, c.bareClaim),
-		single(bareStatementName, true, c.bareStatement),
-		single(handClaimedName, true, c.handClaimed),
-		single(handSeenName, true, c.handSeen),
-		{name: handRowsName, batch: 100, records: true, deliver: c.handRows},
-	}
-}
 
 func (c *client) plain(ctx context.Context, id string) (txidem.Outcome, error) {
 	return txidem.Processed, pgx.BeginFunc(ctx, c.pool, func(tx pgx.Tx) error { return effect(ctx, tx, id) })
+}
+
+func (c *client) plainSQL(ctx context.Context, id string) (txidem.Outcome, error) {
+	tx, err := c.db.BeginTx(ctx, nil)
+	if err != nil {
+		return 0, err
+	}
+	if err := effectSQL(ctx, tx, id); err != nil {
+		return 0, errors.Join(err, tx.Rollback())
+	}
+	return txidem.Processed, tx.Commit()
 }
 
 func (c *client) autocommit(ctx context.Context, id string) (txidem.Outcome, error) {
@@ -54,12 +51,12 @@ func (c *client) bareClaim(ctx context.Context, id string) (txidem.Outcome, erro
 	b := &pgx.Batch{}
 	b.BeginTx(pgx.TxOptions{})
 	b.Queue(handClaim, id, consumer)
-	results := c.pool.SendBatch(ctx, b)
-	tx := results.Tx()
+	replies := c.pool.SendBatch(ctx, b)
+	tx := replies.Tx()
 	defer tx.Rollback(ctx) //nolint:errcheck // does nothing after COMMIT
-	_, err := results.Exec()
-	tag, claimErr := results.Exec()
-	if err := cmp.Or(err, claimErr, results.Close()); err != nil {
+	_, err := replies.Exec()
+	tag, claimErr := replies.Exec()
+	if err := cmp.Or(err, claimErr, replies.Close()); err != nil {
 		return 0, err
 	}
 	if tag.RowsAffected() == 0 {
@@ -113,20 +110,4 @@ func (c *client) handRows(ctx context.Context, ids []string) (all tally, err err
 		return effects(ctx, tx, fresh)
 	})
 	return all, err
-}
-
-// handSeen is what most libraries do, and loses or doubles when something dies in between.
-func (c *client) handSeen(ctx context.Context, id string) (txidem.Outcome, error) {
-	var seen bool
-	if err := c.pool.QueryRow(ctx, handSeen, id, consumer).Scan(&seen); err != nil {
-		return 0, err
-	}
-	if seen {
-		return txidem.Duplicate, nil
-	}
-	if _, err := c.plain(ctx, id); err != nil {
-		return 0, err
-	}
-	_, err := c.pool.Exec(ctx, handClaim, id, consumer)
-	return txidem.Processed, err
 }

@@ -1,18 +1,16 @@
 package main
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"os"
 	"path/filepath"
-	"strings"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/txidem/txidem-go/integration/bench/cputime"
+	"github.com/txidem/txidem-go/integration/bench/results"
 	"github.com/txidem/txidem-go/integration/harness/testdb"
 )
 
@@ -21,10 +19,8 @@ func TestMain(m *testing.M) { testdb.Main(m, testdb.Config{}) }
 // tinyPlan has every part of a run.
 func tinyPlan() plan {
 	return plan{
-		places: []place{asyncLoop, oneMilli}, workers: []int{1, 2},
-		cell: time.Millisecond, slice: time.Millisecond,
-		costs: 1, pings: 1, effortWorkers: []int{1, 2}, effortTurns: 2, effortSlice: time.Millisecond,
-		duplicates: []float64{0.5}, hotCopies: 5, hotRounds: 1, hotTurn: 10 * time.Millisecond,
+		cells: []cell{{loopback, 1, time.Millisecond}, {oneMilli, 1, time.Millisecond}, {asyncLoop, 2, time.Millisecond}},
+		costs: 1, pings: 1, effortTurns: 2, effortSlice: time.Millisecond,
 		tables: []int{0, 100}, claims: 3, afterChkpnt: 2, retention: 2000, quiet: time.Millisecond,
 	}
 }
@@ -44,51 +40,53 @@ func TestRun(t *testing.T) {
 	l, p := newTestLab(t), tinyPlan()
 	r, err := l.measure(t.Context(), p)
 	require.NoError(t, err)
-	require.Len(t, r.Cells, len(p.places)*len(p.workers)+2*len(p.duplicates))
+	require.Len(t, r.Cells, len(p.cells))
 	for _, c := range r.Cells {
 		for _, f := range c.Figures {
-			require.Positive(t, f.Deliveries, "%s: %s", c.Place.Name, f.Contender)
-			require.Positive(t, f.PerSecond, "%s: %s", c.Place.Name, f.Contender)
+			require.Positive(t, f.Deliveries, "%s: %s", c.Network, f.Name)
+			require.Positive(t, f.PerSecond, "%s: %s", c.Network, f.Name)
 		}
 	}
-	require.Len(t, r.Efforts, len(p.effortWorkers)*(len(r.Costs)+1), "and the one in partitions")
+	require.Len(t, r.Efforts, len(r.Costs)+1, "and the one in partitions")
 	for _, e := range r.Efforts {
-		require.Positive(t, e.PerSecond, e.Contender)
-		require.Equal(t, e.Missing == "", e.Both.ok() && e.Both.value > 0, e.Contender)
+		require.Equal(t, e.CPU.Missing == "", e.CPU.Client+e.CPU.Server > 0, e.Name)
+		require.Equal(t, e.CPU.Missing == "" && e.Group != results.Baseline, e.CPU.Ratio.Median > 0, e.Name)
 	}
-	require.Len(t, r.Claims, 2*2*len(p.tables), "two kinds of ids, two phases")
-	require.Equal(t, p.hotCopies, r.Hot.Copies)
+	require.Len(t, r.Claims, 2*len(p.tables), "two kinds of ids")
+	for _, c := range r.Claims {
+		require.Positive(t, c.WALBytes)
+		require.Positive(t, c.Checkpoint)
+	}
 	for _, by := range r.Retention.Removals {
 		require.Positive(t, by.Deleted, by.How)
 		require.LessOrEqual(t, by.Deleted, int64(p.retention), by.How)
 	}
-	requireMeasured(t, r.Targets)
 
-	var text, markdown bytes.Buffer
-	require.NoError(t, r.write(&text, false))
-	require.NoError(t, r.write(&markdown, true))
-	require.Contains(t, text.String(), "Targets")
+	text := results.Format(r.Tables())
+	for _, table := range r.Tables() {
+		require.Contains(t, text, table.String(), "Format leaves out a table without rows")
+	}
+	require.Regexp(t, `Wrap +\| Plain transaction +\| 0 `, text, "no extra round trip")
+	require.Regexp(t, `WrapPipeline +\| Autocommit statement +\| 0 `, text)
+	require.Regexp(t, `WrapBatch of 100 +\| Plain batch of 100 +\| 0 `, text)
 	dir := t.TempDir()
-	require.NoError(t, r.writeChart(filepath.Join(dir, "chart.svg")))
-	require.NoError(t, r.writeJSON(filepath.Join(dir, "result.json")))
+	require.NoError(t, writeChart(filepath.Join(dir, "chart.svg"), r))
+	require.NoError(t, results.Write(filepath.Join(dir, "result.json"), r))
 	written, err := os.ReadFile(filepath.Join(dir, "result.json"))
 	require.NoError(t, err)
 	require.True(t, json.Valid(written))
 }
 
-// requireMeasured asserts that the targets find their figures, all but those of what the tiny plan leaves out.
-func requireMeasured(t *testing.T, targets []Target) {
-	t.Helper()
-	for _, g := range targets {
-		switch {
-		case strings.Contains(g.What, "16 workers"), strings.Contains(g.What, "10 M"):
-			require.Equal(t, notInThisRun, g.verdict(), g.What)
-		case strings.Contains(g.What, "processor time") && !g.Measured:
-			require.Contains(t, g.verdict(), cputime.ErrNotMeasurable.Error(), g.What)
-		default:
-			require.True(t, g.Measured, g.What)
-		}
+// The cost of a batch refers to a plain batch. Only the gain refers to one transaction per message.
+func TestFiguresUseTheContendersBaseline(t *testing.T) {
+	t.Parallel()
+	call := func(messages int, took time.Duration) *stretch {
+		return &stretch{tally: tally{processed: messages}, times: []time.Duration{took}, workers: 1}
 	}
+	f := figuresOf(results.Contender{Name: "batch", Baseline: "plain batch"}, []round{{
+		results.PlainTransaction: call(1, time.Second), "plain batch": call(100, 2*time.Second), "batch": call(100, 4*time.Second),
+	}})
+	require.Equal(t, []float64{2, 0.5, 25}, []float64{f.Latency.Median, f.Throughput.Median, f.Gain.Median})
 }
 
 // Each contender alone: what it reports is what the tables hold, and the same ids again are duplicates to those that
@@ -96,34 +94,31 @@ func requireMeasured(t *testing.T, targets []Target) {
 func TestContenders(t *testing.T) {
 	t.Parallel()
 	l := newTestLab(t)
-	pool, err := l.pool(t.Context(), loopback, 2, nil)
+	c, err := l.newClient(t.Context(), loopback, 2, nil)
 	require.NoError(t, err)
-	defer pool.Close()
-	c, err := newClient(pool)
-	require.NoError(t, err)
+	defer c.close()
 	for _, contender := range c.contenders() {
-		t.Run(contender.name, func(t *testing.T) { requireCounted(t, l, contender) })
+		t.Run(contender.Name, func(t *testing.T) { requireCounted(t, l, contender) })
 	}
 }
 
 func requireCounted(t *testing.T, l *lab, c contender) {
 	t.Helper()
-	_, err := l.fresh(t.Context(), 0)
-	require.NoError(t, err)
-	ids := source{}.take(c.batch)
+	require.NoError(t, l.truncate(t.Context()))
+	ids := source{}.take(c.Batch)
 	got, err := c.deliver(t.Context(), ids)
 	require.NoError(t, err)
-	require.Equal(t, tally{processed: c.batch}, got)
-	if !c.records {
-		require.NoError(t, l.audit(t.Context(), c.batch, 0))
+	require.Equal(t, tally{processed: c.Batch}, got)
+	if !c.records() {
+		require.NoError(t, l.audit(t.Context(), c.Batch, 0))
 		return
 	}
-	require.NoError(t, l.audit(t.Context(), c.batch, c.batch))
-	require.Error(t, l.audit(t.Context(), c.batch, c.batch+1), "an audit that cannot fail proves nothing")
+	require.NoError(t, l.audit(t.Context(), c.Batch, c.Batch))
+	require.Error(t, l.audit(t.Context(), c.Batch, c.Batch+1), "an audit that cannot fail proves nothing")
 	got, err = c.deliver(t.Context(), ids)
 	require.NoError(t, err)
-	require.Equal(t, tally{duplicates: c.batch}, got)
-	require.NoError(t, l.audit(t.Context(), c.batch, c.batch))
+	require.Equal(t, tally{duplicates: c.Batch}, got)
+	require.NoError(t, l.audit(t.Context(), c.Batch, c.Batch))
 }
 
 // A delayed connection takes the added time for a round trip, and no less; how much more is the machine's business.

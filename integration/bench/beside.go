@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"golang.org/x/sync/errgroup"
+
+	"github.com/txidem/txidem-go/integration/bench/results"
 )
 
 // beside lets deliveries go on while something else is done.
@@ -18,29 +20,29 @@ type beside struct {
 const lookEvery = 5 * time.Millisecond
 
 // run measures the deliveries alone and then while remove is at work.
-func (b beside) run(ctx context.Context, quiet time.Duration, remove func(context.Context) (int64, error)) (Removal, error) {
+func (b beside) run(ctx context.Context, quiet time.Duration, remove func(context.Context) (int64, error)) (results.Removal, error) {
 	if _, err := b.deliveries.turn(ctx, b.ids, retentionWorkers, quiet/4); err != nil { // the warm-up
-		return Removal{}, err
+		return results.Removal{}, err
 	}
 	started, err := b.lab.walPosition(ctx)
 	if err != nil {
-		return Removal{}, err
+		return results.Removal{}, err
 	}
 	before, err := b.deliveries.turn(ctx, b.ids, retentionWorkers, quiet)
 	if err != nil {
-		return Removal{}, err
+		return results.Removal{}, err
 	}
 	middle, err := b.lab.walPosition(ctx)
 	if err != nil {
-		return Removal{}, err
+		return results.Removal{}, err
 	}
-	r := Removal{Before: figuresOf(b.deliveries, &before)}
+	r := results.Removal{Before: before.timing()}
 	during, err := b.while(ctx, &r, remove)
 	if err != nil {
 		return r, err
 	}
 	ended, err := b.lab.walPosition(ctx)
-	r.During = figuresOf(b.deliveries, &during)
+	r.During = during.timing()
 	delivery := float64(middle-started) / float64(len(before.times))
 	r.WALBytes = (float64(ended-middle) - delivery*float64(len(during.times))) / float64(r.Deleted)
 	return r, err
@@ -48,7 +50,7 @@ func (b beside) run(ctx context.Context, quiet time.Duration, remove func(contex
 
 // while lets the workers deliver until remove has ended.
 func (b beside) while(
-	ctx context.Context, r *Removal, remove func(context.Context) (int64, error),
+	ctx context.Context, r *results.Removal, remove func(context.Context) (int64, error),
 ) (during stretch, err error) {
 	var over atomic.Bool
 	group, ctx := errgroup.WithContext(ctx)
@@ -62,7 +64,7 @@ func (b beside) while(
 	group.Go(func() error { return b.watchLocks(ctx, &over, &r.LongestWait) })
 	group.Go(func() (err error) {
 		during, err = b.deliveries.together(ctx, retentionWorkers, func(ctx context.Context, s *stretch) error {
-			for !over.Load() {
+			for len(s.times) == 0 || !over.Load() {
 				if err := b.deliveries.deliverTimed(ctx, b.ids.take(1), s); err != nil {
 					return err
 				}

@@ -2,39 +2,40 @@ package main
 
 import (
 	"context"
-	"fmt"
+	"time"
+
+	"github.com/txidem/txidem-go/integration/bench/results"
 )
 
-// Cell is one place, number of workers and share of duplicates, with the figures of all contenders.
-type Cell struct {
-	Place      place     `json:"place"`
-	Workers    int       `json:"workers"`
-	Duplicates float64   `json:"duplicates"`
-	Figures    []Figures `json:"figures"`
+// cell is one setting in which all contenders are timed.
+type cell struct {
+	at      place
+	workers int
+	slice   time.Duration // the length of a turn
 }
 
-// cell measures one Cell.
-func (l *lab) cell(ctx context.Context, p plan, at place, workers int, duplicates float64) (Cell, error) {
-	ids, err := l.fresh(ctx, duplicates)
+// cell measures whole rounds until limit has passed.
+func (l *lab) cell(ctx context.Context, c cell, limit time.Duration) (results.Cell, error) {
+	client, err := l.newClient(ctx, c.at, c.workers, nil)
 	if err != nil {
-		return Cell{}, err
+		return results.Cell{}, err
 	}
-	pool, err := l.pool(ctx, at, workers, nil)
-	if err != nil {
-		return Cell{}, err
+	defer client.close()
+	f := newField(client.contenders(), c.workers)
+	if err := f.warmUp(ctx); err != nil {
+		return results.Cell{}, err
 	}
-	defer pool.Close()
-	c, err := newClient(pool)
-	if err != nil {
-		return Cell{}, err
+	var rounds []round
+	for start := time.Now(); len(rounds) == 0 || time.Since(start) < limit; {
+		r, err := f.round(ctx, c.slice)
+		if err != nil {
+			return results.Cell{}, err
+		}
+		rounds = append(rounds, r)
 	}
-	f := newField(c.contenders(), ids, workers)
-	if err := f.run(ctx, p); err != nil {
-		return Cell{}, fmt.Errorf("%s, %d workers: %w", at.Name, workers, err)
+	measured := results.Cell{Network: c.at.Name, Workers: c.workers, Rounds: len(rounds)}
+	for _, contender := range f.contenders {
+		measured.Figures = append(measured.Figures, figuresOf(contender.Contender, rounds))
 	}
-	effects, records := f.expected()
-	if err := l.audit(ctx, effects, records+len(ids.old)); err != nil {
-		return Cell{}, fmt.Errorf("%s, %d workers: %w", at.Name, workers, err)
-	}
-	return Cell{at, workers, duplicates, f.figures()}, nil
+	return measured, l.audit(ctx, f.effects, f.records)
 }

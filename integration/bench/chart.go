@@ -13,12 +13,14 @@ import (
 	"gonum.org/v1/plot/vg"
 	"gonum.org/v1/plot/vg/draw"
 	"gonum.org/v1/plot/vg/vgsvg"
+
+	"github.com/txidem/txidem-go/integration/bench/results"
 )
 
 const (
 	barWidth    = 3 * vg.Millimeter
 	barDistance = 10 * vg.Millimeter // with room for a label
-	frameHeight = 36 * vg.Millimeter // title, legend and axis
+	frameHeight = 28 * vg.Millimeter // title and axis
 	chartWidth  = 22 * vg.Centimeter
 	margin      = 3 * vg.Millimeter
 )
@@ -29,12 +31,9 @@ var (
 	chartFonts = strings.NewReplacer("font-family:Liberation Sans", "font-family:Liberation Sans,Arial,Helvetica,sans-serif")
 )
 
-// legendBars is how many bars would fit where the legend is, above the first one.
-const legendBars = 1.5
-
 // writeChart draws the chart into an SVG file.
-func (r *Report) writeChart(file string) error {
-	bars := r.bars()
+func writeChart(file string, r *results.Report) error {
+	bars := barsOf(r)
 	if len(bars) == 0 {
 		return errors.New("nothing to draw: 1 ms with one worker was not measured")
 	}
@@ -54,23 +53,21 @@ func (r *Report) writeChart(file string) error {
 	return os.WriteFile(file, []byte(chartFonts.Replace(svg.String())), 0o644)
 }
 
-func newChart(bars []bar) (*plot.Plot, error) {
+func newChart(bars bars) (*plot.Plot, error) {
 	plot.DefaultFont, plotter.DefaultFont = chartFont, chartFont
 	p := plot.New()
-	p.Title.Text = "Time of a message at 1 ms of network round trip\n(p50, one worker; plain transaction = 1)"
+	p.Title.Text = "Latency with txidem (without deduplication = 1)\n1 ms RTT, one worker; median and 95% interval"
 	p.HideY()
-	p.Legend.Top, p.Legend.Left, p.Legend.Padding = true, true, vg.Millimeter
 	if err := errors.Join(addBars(p, bars), addLimit(p, len(bars)), addLabels(p, bars)); err != nil {
 		return nil, err
 	}
-	p.Legend.TextStyle.Font.Size = plotter.DefaultFontSize
 	p.X.Tick.Marker = plot.TickerFunc(halves)
 	p.X.Min, p.Y.Min = 0, -0.5
-	p.Y.Max = float64(len(bars)) + legendBars
+	p.Y.Max = float64(len(bars))
 	return p, nil
 }
 
-// halves marks every half of a plain transaction.
+// halves marks every half of the baseline.
 func halves(_, most float64) []plot.Tick {
 	var all []plot.Tick
 	for v := 0.0; v <= most; v += 0.5 {

@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/txidem/txidem-go/integration/bench/results"
 )
 
 // drawing is what the test looks at in an SVG file.
@@ -32,7 +34,7 @@ const widest = 0.7
 func TestChartFitsAnyFont(t *testing.T) {
 	t.Parallel()
 	file := filepath.Join(t.TempDir(), "chart.svg")
-	require.NoError(t, sample().writeChart(file))
+	require.NoError(t, writeChart(file, sample()))
 	text, err := os.ReadFile(file)
 	require.NoError(t, err)
 	var d drawing
@@ -63,14 +65,13 @@ func (l label) end(t *testing.T) float64 {
 }
 
 // sample has the cell that the chart is drawn from, with bars of every length and the longest names.
-func sample() *Report {
-	cell := Cell{Place: oneMilli, Workers: 1}
-	names := []string{
-		plainName, autocommitName, plainRowsName, bareClaimName, bareStatementName, handClaimedName, handSeenName, handRowsName,
-		processName, pipelineName,
+func sample() *results.Report {
+	cell := results.Cell{Network: results.OneMilli, Workers: 1}
+	longest := results.Contender{Name: results.WrapBatch100, Group: results.API, Baseline: "Plain database/sql transaction"}
+	for i := range 10 {
+		median := 2.1 - float64(i)*0.2
+		latency := results.Ratio{Median: median, Low: median - 0.15, High: median + 0.15}
+		cell.Figures = append(cell.Figures, results.Figures{Contender: longest, Latency: latency})
 	}
-	for i, name := range names {
-		cell.Figures = append(cell.Figures, Figures{Contender: name, Batch: 1, P50Ratio: 1.9 - float64(i)*0.2})
-	}
-	return &Report{Cells: []Cell{cell}}
+	return &results.Report{Cells: []results.Cell{cell}}
 }

@@ -7,40 +7,15 @@ import (
 
 	"github.com/jackc/pgx/v5/pgxpool"
 	"golang.org/x/sync/errgroup"
-)
 
-// Claims are the figures of claims in one table. Times are of the claim alone, without BEGIN and COMMIT, on loopback, in
-// milliseconds. Bytes and images are means.
-type Claims struct {
-	Records  int     `json:"records"`
-	IDs      idKind  `json:"ids"`
-	Phase    string  `json:"phase"`
-	Claims   int     `json:"claims"`
-	P50      float64 `json:"p50_ms"`
-	P95      float64 `json:"p95_ms"`
-	P99      float64 `json:"p99_ms"`
-	WALBytes float64 `json:"wal_bytes"`
-	Images   float64 `json:"full_page_images"`
-
-	BytesWithout float64 `json:"wal_bytes_without_images"` // of the claims that wrote no full-page image
-	Duplicate    float64 `json:"duplicate_wal_bytes"`      // median
-
-	HeapBytes  float64 `json:"heap_bytes,omitempty"`  // of the table, for each record that it was filled with
-	IndexBytes float64 `json:"index_bytes,omitempty"` // the same for its index
-}
-
-// The phases. In a large table random ids go on meeting pages that were not written to since the checkpoint, so that
-// the later claims write images too.
-const (
-	afterCheckpoint = "right after a checkpoint"
-	later           = "later"
+	"github.com/txidem/txidem-go/integration/bench/results"
 )
 
 // claims fills the tables, all at once, and then claims in them in turns. It drops them again.
-func (l *lab) claims(ctx context.Context, p plan) (all []Claims, err error) {
+func (l *lab) claims(ctx context.Context, p plan) (all []results.Claims, err error) {
 	var tables []*claimTable
 	for _, records := range p.tables {
-		tables = append(tables, newClaimTable(random, records), newClaimTable(ordered, records))
+		tables = append(tables, newClaimTable(results.RandomIDs, records), newClaimTable(results.OrderedIDs, records))
 	}
 	defer func() {
 		for _, t := range tables {
@@ -65,22 +40,25 @@ func (l *lab) claims(ctx context.Context, p plan) (all []Claims, err error) {
 }
 
 // claimPhases warms up, so that statements are prepared and the empty tables have pages, and measures both phases.
-func (l *lab) claimPhases(ctx context.Context, p plan, tables []*claimTable, pool *pgxpool.Pool) ([]Claims, error) {
-	if _, err := claimPhase(ctx, pool, tables, "", p.afterChkpnt); err != nil {
+func (l *lab) claimPhases(ctx context.Context, p plan, tables []*claimTable, pool *pgxpool.Pool) ([]results.Claims, error) {
+	if _, err := claimPhase(ctx, pool, tables, p.afterChkpnt); err != nil {
 		return nil, err
 	}
 	if err := l.exec(ctx, `CHECKPOINT`); err != nil {
 		return nil, fmt.Errorf("the role must be allowed to force a checkpoint: %w", err)
 	}
-	first, err := claimPhase(ctx, pool, tables, afterCheckpoint, p.afterChkpnt)
+	first, err := claimPhase(ctx, pool, tables, p.afterChkpnt)
 	if err != nil {
 		return nil, err
 	}
-	second, err := claimPhase(ctx, pool, tables, later, p.claims)
-	return append(first, second...), err
+	second, err := claimPhase(ctx, pool, tables, p.claims)
+	for i := range second {
+		second[i].Checkpoint = first[i].WALBytes
+	}
+	return second, err
 }
 
-func claimPhase(ctx context.Context, pool *pgxpool.Pool, tables []*claimTable, phase string, rounds int) ([]Claims, error) {
+func claimPhase(ctx context.Context, pool *pgxpool.Pool, tables []*claimTable, rounds int) ([]results.Claims, error) {
 	runs := make([]claimRun, len(tables))
 	for i, t := range tables {
 		runs[i].table = t
@@ -92,9 +70,9 @@ func claimPhase(ctx context.Context, pool *pgxpool.Pool, tables []*claimTable, p
 			}
 		}
 	}
-	all := make([]Claims, len(runs))
+	all := make([]results.Claims, len(runs))
 	for i := range runs {
-		all[i] = runs[i].figures(phase)
+		all[i] = runs[i].figures()
 	}
 	return all, nil
 }

@@ -9,38 +9,30 @@ import (
 	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
 
+	"github.com/txidem/txidem-go/integration/bench/results"
 	"github.com/txidem/txidem-go/internal/layout"
 	"github.com/txidem/txidem-go/internal/sqlgen"
 	"github.com/txidem/txidem-go/migrations"
 )
 
-// idKind is how the ids of a table are made.
-type idKind string
-
-const (
-	random  idKind = "random"
-	ordered idKind = "time-ordered"
-)
-
 // claimTable is a record table that claims are measured in.
 type claimTable struct {
 	name    string
-	ids     idKind
+	ids     results.IDKind
 	records int // before the first claim
 	claim   string
-	last    string // the id of the newest record, which makes a duplicate
 
 	heap, index float64 // bytes for each record that it was filled with
 }
 
-func newClaimTable(ids idKind, records int) *claimTable {
-	name := fmt.Sprintf("bench_%s_%d", map[idKind]string{random: "v4", ordered: "v7"}[ids], records)
+func newClaimTable(ids results.IDKind, records int) *claimTable {
+	name := fmt.Sprintf("bench_%s_%d", map[results.IDKind]string{results.RandomIDs: "v4", results.OrderedIDs: "v7"}[ids], records)
 	return &claimTable{name: name, ids: ids, records: records, claim: sqlgen.New(sqlgen.Table{Layout: layout.Plain, Schema: sqlgen.DefaultSchema, Name: name}).Claim.One}
 }
 
 // fresh makes a new id.
 func (t *claimTable) fresh() (string, error) {
-	if t.ids == random {
+	if t.ids == results.RandomIDs {
 		return uuid.NewString(), nil
 	}
 	id, err := uuid.NewV7()
@@ -52,9 +44,9 @@ func (t *claimTable) fresh() (string, error) {
 const fillStep = 1_000_000
 
 // The ids of filled tables. Those of version 7 count milliseconds up to now, so that new ones come after them.
-var fillID = map[idKind]string{
-	random: `gen_random_uuid()::text`,
-	ordered: `(SELECT substr(ms, 1, 8) || '-' || substr(ms, 9, 4) || '-7' || substr(gen_random_uuid()::text, 16)
+var fillID = map[results.IDKind]string{
+	results.RandomIDs: `gen_random_uuid()::text`,
+	results.OrderedIDs: `(SELECT substr(ms, 1, 8) || '-' || substr(ms, 9, 4) || '-7' || substr(gen_random_uuid()::text, 16)
   FROM lpad(to_hex((extract(epoch FROM now()) * 1000)::bigint - $4::int + n), 12, '0') AS ms)`,
 }
 
@@ -99,29 +91,18 @@ func (t *claimTable) timed(ctx context.Context, tx pgx.Tx) (time.Duration, error
 	if err == nil && tag.RowsAffected() != 1 {
 		err = fmt.Errorf("a new id was not claimed in %s", t.name)
 	}
-	t.last = id
 	return took, err
 }
 
 // walUse is what EXPLAIN says about a statement's WAL.
 type walUse struct {
-	Bytes  float64 `json:"WAL Bytes"`
-	Images float64 `json:"WAL FPI"` // full-page images
+	Bytes float64 `json:"WAL Bytes"`
 }
 
-type querier interface {
-	QueryRow(ctx context.Context, sql string, args ...any) pgx.Row
-}
-
-// explained claims an id under EXPLAIN.
-func (t *claimTable) explained(ctx context.Context, db querier, id string) (walUse, error) {
-	return explainedWAL(ctx, db, t.claim, id, consumer, claimWait, claimIdle)
-}
-
-// explainedWAL runs a statement under EXPLAIN, which counts the WAL of this statement and of no other session.
-func explainedWAL(ctx context.Context, db querier, statement string, args ...any) (walUse, error) {
+// explained claims an id under EXPLAIN, which counts the WAL of this statement and of no other session.
+func (t *claimTable) explained(ctx context.Context, tx pgx.Tx, id string) (walUse, error) {
 	var plan []byte
-	err := db.QueryRow(ctx, `EXPLAIN (ANALYZE, WAL, FORMAT JSON) `+statement, args...).Scan(&plan)
+	err := tx.QueryRow(ctx, `EXPLAIN (ANALYZE, WAL, FORMAT JSON) `+t.claim, id, consumer, claimWait, claimIdle).Scan(&plan)
 	if err != nil {
 		return walUse{}, err
 	}

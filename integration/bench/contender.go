@@ -3,42 +3,65 @@ package main
 import (
 	"context"
 	"fmt"
-	"slices"
 
-	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgxpool"
-
+	"github.com/txidem/txidem-go/integration/bench/results"
 	"github.com/txidem/txidem-go/txidem"
 )
 
-// The names by which the targets and the chart know contenders.
-const (
-	plainName      = "plain transaction, no dedupe"
-	autocommitName = "autocommit statement, no dedupe"
-	plainRowsName  = "100 rows in one plain transaction, no dedupe"
-	processName    = "Process"
-	pipelineName   = "Pipeline"
-
-	// The least that a claim can cost, without a bounded wait, an idle limit, or a look at what else there is: the limits of
-	// Process and of Pipeline.
-	bareClaimName     = "bare claim, in one message with BEGIN"
-	bareStatementName = "bare claim and effect in one statement"
-
-	handClaimedName = "claim as a statement of its own"
-	handSeenName    = "seen → transaction → remember"
-	handRowsName    = "100 claims as a statement of their own"
-)
-
-// batchName names WrapBatch with deliveries of n messages.
-func batchName(n int) string { return fmt.Sprintf("WrapBatch of %d", n) }
-
 // contender is one way of processing messages.
 type contender struct {
-	name    string
-	batch   int  // messages in one delivery
-	records bool // makes a record for each message, and skips what has one
-	deliver func(ctx context.Context, ids []string) (tally, error)
+	results.Contender
+	deliver deliverMany
 }
+
+// contenders lists the baselines, and then everything that deduplicates with the baseline that does the same work.
+func (c *client) contenders() []contender {
+	plain := single(results.PlainTransaction, c.plain)
+	plainSQL := single("Plain database/sql transaction", c.plainSQL)
+	autocommit := single("Autocommit statement", c.autocommit)
+	plain10 := batch("Plain batch of 10", 10, c.plainRows)
+	plain100 := batch("Plain batch of 100", 100, c.plainRows)
+	return []contender{
+		plain, plainSQL, autocommit, plain10, plain100,
+
+		single(results.Wrap, c.process).against(plain.Name, results.API),
+		single(results.WrapPipeline, c.pipeline).against(autocommit.Name, results.API),
+		batch("WrapBatch of 10", 10, c.wrapBatch()).against(plain10.Name, results.API),
+		batch(results.WrapBatch100, 100, c.wrapBatch()).against(plain100.Name, results.API),
+		single("ClaimTx", c.claimTx).against(plain.Name, results.API),
+		single("RunSQL", c.runSQL).against(plainSQL.Name, results.API),
+		single("WrapSeen", c.wrapSeen()).against(plain.Name, results.API),
+		single("WrapLease", c.wrapLease()).against(plain.Name, results.API),
+
+		single("Inbox, separate INSERT", c.handClaimed).against(plain.Name, results.Inbox),
+		single("Inbox, INSERT sent with BEGIN", c.bareClaim).against(plain.Name, results.Inbox),
+		single("Inbox and effect in one statement", c.bareStatement).against(autocommit.Name, results.Inbox),
+		batch("Inbox, batch of 100", 100, c.handRows).against(plain100.Name, results.Inbox),
+	}
+}
+
+type (
+	deliverOne  func(ctx context.Context, id string) (txidem.Outcome, error)
+	deliverMany func(ctx context.Context, ids []string) (tally, error)
+)
+
+// batch returns a contender that takes n messages per call. It is a baseline until against gives it one.
+func batch(name string, n int, deliver deliverMany) contender {
+	return contender{results.Contender{Name: name, Group: results.Baseline, Batch: n}, deliver}
+}
+
+// single is batch for one message per call.
+func single(name string, deliver deliverOne) contender {
+	return batch(name, 1, func(ctx context.Context, ids []string) (tally, error) { return one(deliver(ctx, ids[0])) })
+}
+
+func (c contender) against(baseline string, group results.Group) contender {
+	c.Baseline, c.Group = baseline, group
+	return c
+}
+
+// records reports whether the contender deduplicates in txidem_messages.
+func (c contender) records() bool { return c.Group == results.API || c.Group == results.Inbox }
 
 // tally is what became of some messages.
 type tally struct{ processed, duplicates int }
@@ -60,48 +83,4 @@ func one(o txidem.Outcome, err error) (tally, error) {
 	default:
 		return tally{}, fmt.Errorf("outcome %v of a message with an id", o)
 	}
-}
-
-// client is what the contenders work with: one pool for all of them.
-type client struct {
-	pool  *pgxpool.Pool
-	guard *txidem.Guard
-}
-
-func newClient(pool *pgxpool.Pool) (*client, error) {
-	guard, err := txidem.New(pool, &txidem.Config{Consumer: consumer})
-	return &client{pool: pool, guard: guard}, err
-}
-
-// contenders lists all of them. The first two are the limits: the plain transaction and the autocommit statement.
-func (c *client) contenders() []contender {
-	return slices.Concat(c.baselines(), c.guarded(), c.batched())
-}
-
-// single makes a contender whose deliveries are of one message.
-func single(name string, records bool, deliver func(ctx context.Context, id string) (txidem.Outcome, error)) contender {
-	return contender{name: name, batch: 1, records: records, deliver: func(ctx context.Context, ids []string) (tally, error) {
-		return one(deliver(ctx, ids[0]))
-	}}
-}
-
-// insertEffect is the handler's work. All handlers send this text, but those of many messages at once.
-const insertEffect = `INSERT INTO bench_effects (message_id, cents) VALUES ($1::text, $2::bigint)`
-
-// cents is what each effect carries.
-const cents = 500
-
-// effect is the handler's work in a transaction.
-func effect(ctx context.Context, tx pgx.Tx, id string) error {
-	_, err := tx.Exec(ctx, insertEffect, id, cents)
-	return err
-}
-
-// insertEffects is insertEffect for many messages.
-const insertEffects = `INSERT INTO bench_effects (message_id, cents) SELECT id, $2::bigint FROM unnest($1::text[]) AS id`
-
-// effects is the handler's work for many messages.
-func effects(ctx context.Context, tx pgx.Tx, ids []string) error {
-	_, err := tx.Exec(ctx, insertEffects, ids, cents)
-	return err
 }

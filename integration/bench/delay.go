@@ -6,26 +6,19 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5/pgxpool"
+
+	"github.com/txidem/txidem-go/integration/bench/results"
 )
 
-// Delay is what a proxy really adds to a round trip.
-type Delay struct {
-	Place string  `json:"place"`
-	Added float64 `json:"added_p50_ms"`
-}
-
 // delays compares pings through each proxy with direct ones, in turns.
-func (l *lab) delays(ctx context.Context, p plan) ([]Delay, error) {
-	var all []Delay
-	for _, at := range p.places {
-		if at.Delay == 0 {
-			continue
-		}
+func (l *lab) delays(ctx context.Context, p plan) ([]results.Delay, error) {
+	var all []results.Delay
+	for _, at := range []place{oneMilli, fiveMilli} {
 		added, err := l.added(ctx, at, p.pings)
 		if err != nil {
 			return nil, fmt.Errorf("measure the delay of %s: %w", at.Name, err)
 		}
-		all = append(all, Delay{at.Name, added})
+		all = append(all, results.Delay{Network: at.Name, Added: added})
 	}
 	return all, nil
 }
@@ -51,7 +44,7 @@ func (l *lab) added(ctx context.Context, at place, n int) (float64, error) {
 			return 0, err
 		}
 	}
-	return median(far) - median(near), nil
+	return results.Median(far) - results.Median(near), nil
 }
 
 // ping makes one round trip and notes its milliseconds.

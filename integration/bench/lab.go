@@ -68,18 +68,8 @@ func (l *lab) close() {
 	}
 }
 
-// seedSize is how many messages are recorded before a cell with duplicates.
-const seedSize = 1000
-
-// fresh empties the tables and records the messages that are duplicates in what follows.
-func (l *lab) fresh(ctx context.Context, duplicates float64) (source, error) {
-	err := l.exec(ctx, `TRUNCATE txidem_messages, bench_effects`)
-	if err != nil || duplicates == 0 {
-		return source{}, err
-	}
-	s := source{duplicates: duplicates, old: source{}.take(seedSize)}
-	return s, l.exec(ctx, `INSERT INTO txidem_messages (message_id, consumer, processed_at)
-SELECT id, $2::text, now() FROM unnest($1::text[]) AS id`, s.old, consumer)
+func (l *lab) truncate(ctx context.Context) error {
+	return l.exec(ctx, `TRUNCATE txidem_messages, bench_effects`)
 }
 
 // audit counts the rows of both tables.

@@ -7,17 +7,9 @@ import (
 
 	"github.com/shirou/gopsutil/v4/cpu"
 	"github.com/shirou/gopsutil/v4/host"
-)
 
-// Machine says what everything was measured on.
-type Machine struct {
-	CPU        string            `json:"cpu"`
-	Cores      int               `json:"cores"`
-	OS         string            `json:"os"`
-	Go         string            `json:"go"`
-	PostgreSQL string            `json:"postgresql"`
-	Settings   map[string]string `json:"settings"`
-}
+	"github.com/txidem/txidem-go/integration/bench/results"
+)
 
 // reported are the settings of the server that move the figures.
 var reported = []string{
@@ -26,18 +18,18 @@ var reported = []string{
 
 // machine looks at this machine and at the server. Both are taken to be one, as they are for a server that make bench
 // starts.
-func (l *lab) machine(ctx context.Context) (Machine, error) {
-	m := Machine{Cores: runtime.NumCPU(), Go: runtime.Version(), Settings: map[string]string{}}
+func (l *lab) machine(ctx context.Context) (results.Machine, error) {
+	m := results.Machine{Cores: runtime.NumCPU(), Go: runtime.Version(), Settings: map[string]string{}}
 	processors, err := cpu.InfoWithContext(ctx)
 	if err != nil {
-		return m, fmt.Errorf("ask for the processor: %w", err)
+		return m, fmt.Errorf("read the CPU model: %w", err)
 	}
 	if len(processors) > 0 {
 		m.CPU = processors[0].ModelName
 	}
 	system, err := host.InfoWithContext(ctx)
 	if err != nil {
-		return m, fmt.Errorf("ask for the system: %w", err)
+		return m, fmt.Errorf("read the OS version: %w", err)
 	}
 	m.OS = fmt.Sprintf("%s %s, %s %s", system.Platform, system.PlatformVersion, system.OS, system.KernelVersion)
 	m.PostgreSQL, err = l.setting(ctx, "server_version")

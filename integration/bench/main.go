@@ -14,25 +14,24 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/txidem/txidem-go/integration/bench/results"
 	"github.com/txidem/txidem-go/integration/harness/pgserver"
 )
 
 // options are the command's flags.
 type options struct {
-	quick, size, processor, markdown bool
-	json, chart                      string
-	retention                        int
-	only                             string
+	quick, size bool
+	json, chart string
+	retention   int
+	only        string
 }
 
 func main() {
 	var o options
-	flag.BoolVar(&o.quick, "quick", false, "the whole matrix in a minute")
-	flag.BoolVar(&o.size, "size", false, "only claims, in tables of 0, 1 M and 10 M records")
-	flag.BoolVar(&o.processor, "processor", false, "only processor time")
-	flag.IntVar(&o.retention, "retention", 0, "only the removal of expired records, from a table of this `many`")
-	flag.StringVar(&o.only, "only", "", "of -retention, this `part`: Sweep, one DELETE, Maintain, Move or VACUUM; writes no file")
-	flag.BoolVar(&o.markdown, "markdown", false, "print Markdown")
+	flag.BoolVar(&o.quick, "quick", false, "run fewer rounds, for about a minute")
+	flag.BoolVar(&o.size, "size", false, "measure claims in tables of 0, 1 M and 10 M records")
+	flag.IntVar(&o.retention, "retention", 0, "measure the removal of expired records from a table of `n` records")
+	flag.StringVar(&o.only, "only", "", "with -retention, run one `part` and write no file: Sweep, Single DELETE, Partition drop, Move or VACUUM")
 	flag.StringVar(&o.json, "json", "", "write the figures to this `file`")
 	flag.StringVar(&o.chart, "chart", "", "draw the chart as SVG into this `file`")
 	flag.Parse()
@@ -51,8 +50,6 @@ func (o options) plan() plan {
 		return retentionPlan(o.retention, o.only)
 	case o.size:
 		return sizePlan()
-	case o.processor:
-		return processorPlan()
 	case o.quick:
 		return quickPlan()
 	default:
@@ -84,7 +81,7 @@ func (o options) run(ctx context.Context) (err error) {
 }
 
 // bench measures in an empty database. It refuses a server that does not wait for its disk.
-func bench(ctx context.Context, dsn string, p plan) (*Report, error) {
+func bench(ctx context.Context, dsn string, p plan) (*results.Report, error) {
 	l, err := newLab(ctx, dsn, say)
 	if err != nil {
 		return nil, err
@@ -92,7 +89,7 @@ func bench(ctx context.Context, dsn string, p plan) (*Report, error) {
 	defer l.close()
 	fsync, err := l.setting(ctx, "fsync")
 	if err == nil && fsync != "on" {
-		err = errors.New("the server runs with fsync=" + fsync + ": its times say nothing about one that keeps what it acknowledges")
+		err = errors.New("the server runs with fsync=" + fsync + ": set fsync=on, because timings without durable commits are not representative")
 	}
 	if err != nil {
 		return nil, err
@@ -101,13 +98,13 @@ func bench(ctx context.Context, dsn string, p plan) (*Report, error) {
 }
 
 // publish prints and writes what was asked for.
-func (o options) publish(r *Report) error {
-	err := r.write(os.Stdout, o.markdown)
+func (o options) publish(r *results.Report) error {
+	_, err := fmt.Print(results.Format(r.Tables()))
 	if o.json != "" && o.only == "" { // a part is no report
-		err = errors.Join(err, r.writeJSON(o.json))
+		err = errors.Join(err, results.Write(o.json, r))
 	}
 	if o.chart != "" {
-		err = errors.Join(err, r.writeChart(o.chart))
+		err = errors.Join(err, writeChart(o.chart, r))
 	}
 	return err
 }

@@ -6,12 +6,13 @@ import (
 
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"github.com/txidem/txidem-go/integration/bench/results"
 	"github.com/txidem/txidem-go/migrations"
 	"github.com/txidem/txidem-go/txidem"
 )
 
 // partitionsName is Process on a table with a partition for each day of a year.
-const partitionsName = "Process, 365 partitions"
+const partitionsName = "Wrap, 365 partitions"
 
 // A year of partitions: those of the past, today's, and those ahead.
 const (
@@ -39,5 +40,5 @@ func (l *lab) inPartitions(ctx context.Context, pool *pgxpool.Pool) (contender, 
 		MessageTime: func(string) (time.Time, bool) { return today, true },
 	})
 	c := &client{pool: pool, guard: guard}
-	return single(partitionsName, false, c.process), err
+	return single(partitionsName, c.process).against(results.Wrap, results.Partitioned), err
 }

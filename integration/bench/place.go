@@ -6,24 +6,24 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5/pgxpool"
+
+	"github.com/txidem/txidem-go/integration/bench/results"
 )
 
 // place is where the contenders run, seen from the server.
 type place struct {
-	Name  string        `json:"name"`
-	Delay time.Duration `json:"added_round_trip_ns"`
-	Async bool          `json:"synchronous_commit_off"` // otherwise as the server has it
+	Name  string
+	Delay time.Duration
+	Async bool // otherwise as the server has it
 }
 
 // The places. Loopback comes with and without the wait for the disk.
 var (
-	loopback  = place{Name: "loopback"}
-	asyncLoop = place{Name: "loopback, synchronous_commit=off", Async: true}
-	oneMilli  = place{Name: "1 ms", Delay: time.Millisecond}
-	fiveMilli = place{Name: "5 ms", Delay: 5 * time.Millisecond}
+	loopback  = place{Name: results.Loopback}
+	asyncLoop = place{Name: "Loopback, `synchronous_commit=off`", Async: true}
+	oneMilli  = place{Name: results.OneMilli, Delay: time.Millisecond}
+	fiveMilli = place{Name: "5 ms RTT", Delay: 5 * time.Millisecond}
 )
-
-func allPlaces() []place { return []place{loopback, asyncLoop, oneMilli, fiveMilli} }
 
 // pool makes a pool whose connections all exist, at a place. watch, when it is not nil, counts their round trips.
 func (l *lab) pool(ctx context.Context, at place, conns int, watch *turns) (*pgxpool.Pool, error) {

@@ -4,21 +4,13 @@ import "time"
 
 // plan says what is measured and how long.
 type plan struct {
-	places  []place
-	workers []int
-	cell    time.Duration // for each place and number of workers, and for each share of duplicates
-	slice   time.Duration // the turn of a contender
-	costs   int           // deliveries of each contender whose round trips and WAL bytes are counted
-	pings   int           // round trips that show what a proxy really adds
+	cells    []cell
+	cellTime time.Duration // of each cell
+	costs    int           // deliveries of each contender whose round trips and WAL bytes are counted
+	pings    int           // round trips that measure a proxy's delay
 
-	effortWorkers []int         // numbers of workers with which processor time is measured
-	effortTurns   int           // of each contender
-	effortSlice   time.Duration // about as long as one
-
-	duplicates []float64 // shares of deliveries besides 0, on loopback and at 1 ms
-	hotCopies  int       // in flight at once
-	hotRounds  int
-	hotTurn    time.Duration // the copies wait for the first half of it
+	effortTurns int           // rounds in which CPU time is measured
+	effortSlice time.Duration // the approximate length of a turn in them
 
 	tables      []int // records in the tables that are claimed in
 	claims      int   // in each table and phase
@@ -29,33 +21,28 @@ type plan struct {
 	only      string        // the part that is measured; all of them when it is empty
 }
 
-// fullPlan is for about nine minutes.
+// fullPlan takes about six minutes. Short turns give many paired rounds; concurrent workers need longer ones to overlap.
 func fullPlan() plan {
+	const short, long = 30 * time.Millisecond, 100 * time.Millisecond
 	return plan{
-		places: allPlaces(), workers: []int{1, 4, 16},
-		cell: 24 * time.Second, slice: 100 * time.Millisecond,
-		costs: 200, pings: 200,
-		effortWorkers: []int{1, 16}, effortTurns: 50, effortSlice: 60 * time.Millisecond,
-		duplicates: []float64{0.1, 1}, hotCopies: 200, hotRounds: 10, hotTurn: 500 * time.Millisecond,
-		tables: []int{0}, claims: 1000, afterChkpnt: 200,
+		cells: []cell{
+			{loopback, 1, short},
+			{asyncLoop, 1, short},
+			{oneMilli, 1, short},
+			{fiveMilli, 1, short},
+			{loopback, 16, long},
+			{oneMilli, 16, long},
+		},
+		cellTime: 40 * time.Second, costs: 200, pings: 200,
+		effortTurns: 100, effortSlice: short,
 	}
 }
 
-// quickPlan is for a minute: the same cells, with too few deliveries for a steady p99.
+// quickPlan takes about a minute.
 func quickPlan() plan {
 	p := fullPlan()
-	p.cell, p.slice = 1300*time.Millisecond, 30*time.Millisecond
-	p.costs, p.pings = 20, 50
-	p.effortTurns, p.effortSlice = 12, 30*time.Millisecond
-	p.hotRounds = 2
-	p.claims, p.afterChkpnt = 200, 50
+	p.cellTime, p.costs, p.pings, p.effortTurns = 6*time.Second, 20, 50, 12
 	return p
-}
-
-// processorPlan is for two minutes: what fullPlan has of processor time.
-func processorPlan() plan {
-	p := fullPlan()
-	return plan{effortWorkers: p.effortWorkers, effortTurns: p.effortTurns, effortSlice: p.effortSlice}
 }
 
 // sizePlan is for a quarter of an hour, most of which fills tables.

@@ -5,47 +5,14 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/txidem/txidem-go/internal/layout"
-	"github.com/txidem/txidem-go/internal/sqlgen"
+	"github.com/txidem/txidem-go/integration/bench/results"
 	"github.com/txidem/txidem-go/migrations"
 	"github.com/txidem/txidem-go/txidem"
 )
 
-// Retention is what the removal of expired records does to deliveries that go on meanwhile.
-type Retention struct {
-	Records  int       `json:"records"` // before; half of them have expired
-	Workers  int       `json:"workers"`
-	Removals []Removal `json:"removals"`
-
-	// SweepBytes is what Sweep writes for a record where the page was written to since the checkpoint: otherwise its image
-	// comes on top, whoever deletes.
-	SweepBytes float64 `json:"sweep_wal_bytes_without_images"`
-
-	Vacuums []Vacuum `json:"vacuums"` // by the share of the table that is swept before one
-}
-
-// Removal is one way to remove the expired records, each in a table of its own.
-type Removal struct {
-	How     string  `json:"how"`
-	Before  Figures `json:"before"` // of the deliveries
-	During  Figures `json:"during"`
-	Deleted int64   `json:"deleted"`
-	Seconds float64 `json:"seconds"`
-
-	// WALBytes are those of a deleted record: all that was written, but for what the deliveries write, as measured before.
-	WALBytes float64 `json:"wal_bytes"`
-
-	// LongestWait is the longest wait for a lock that was seen, in milliseconds, by a look every few of them.
-	LongestWait float64 `json:"longest_lock_wait_ms"`
-
-	// The VACUUM of the table afterwards, which autovacuum makes in life. Its bytes are for each deleted record.
-	VacuumSeconds float64 `json:"vacuum_seconds"`
-	VacuumBytes   float64 `json:"vacuum_wal_bytes"`
-}
-
 const (
 	sweepName  = "Sweep"
-	deleteName = "one DELETE"
+	deleteName = "Single DELETE"
 
 	retentionWorkers = 4
 	retained         = time.Hour
@@ -71,16 +38,16 @@ WHERE consumer = $1 AND processed_at < now() - interval '65 minutes'`, consumer)
 const vacuumName = "VACUUM"
 
 // retention measures one part after the other.
-func (l *lab) retention(ctx context.Context, p plan) (*Retention, error) {
-	r := &Retention{Records: p.retention, Workers: retentionWorkers}
+func (l *lab) retention(ctx context.Context, p plan) (*results.Retention, error) {
+	r := &results.Retention{Records: p.retention, Workers: retentionWorkers}
 	for _, part := range []struct {
 		name    string
-		measure func() (Removal, error)
+		measure func() (results.Removal, error)
 	}{
-		{sweepName, func() (Removal, error) { return l.removal(ctx, p, r, bySweep) }},
-		{deleteName, func() (Removal, error) { return l.removal(ctx, p, r, byDelete) }},
-		{maintainName, func() (Removal, error) { return l.partitionRemoval(ctx, p) }},
-		{moveName, func() (Removal, error) { return l.moving(ctx, p) }},
+		{sweepName, func() (results.Removal, error) { return l.removal(ctx, p, bySweep) }},
+		{deleteName, func() (results.Removal, error) { return l.removal(ctx, p, byDelete) }},
+		{maintainName, func() (results.Removal, error) { return l.partitionRemoval(ctx, p) }},
+		{moveName, func() (results.Removal, error) { return l.moving(ctx, p) }},
 	} {
 		if !p.has(part.name) {
 			continue
@@ -102,41 +69,39 @@ func (l *lab) retention(ctx context.Context, p plan) (*Retention, error) {
 }
 
 // removal fills a table, lets deliveries run for a while, and then removes beside them.
-func (l *lab) removal(ctx context.Context, p plan, r *Retention, remove remover) (Removal, error) {
+func (l *lab) removal(ctx context.Context, p plan, remove remover) (results.Removal, error) {
 	const table = "bench_retention"
 	drop := `DROP TABLE IF EXISTS ` + table + `, ` + table + `_migrations`
 	defer l.exec(context.WithoutCancel(ctx), drop) //nolint:errcheck // the database goes too
 	if err := l.fillExpired(ctx, table, p.retention); err != nil {
-		return Removal{}, err
-	}
-	if err := r.weigh(ctx, l, table); err != nil {
-		return Removal{}, err
+		return results.Removal{}, err
 	}
 	pool, err := l.pool(ctx, loopback, retentionWorkers+1, nil)
 	if err != nil {
-		return Removal{}, err
+		return results.Removal{}, err
 	}
 	defer pool.Close()
 	guard, err := txidem.New(pool, &txidem.Config{
 		Consumer: consumer, Table: table, Retention: retained, InFlightWait: deleteWait,
 	})
 	if err != nil {
-		return Removal{}, err
+		return results.Removal{}, err
 	}
 	c := &client{pool: pool, guard: guard}
-	b := beside{lab: l, deliveries: single(processName, true, c.process)}
+	b := beside{lab: l, deliveries: single(results.Wrap, c.process)}
 	if b.ids, err = l.sampleExpired(ctx, table, p.retention); err != nil {
-		return Removal{}, err
+		return results.Removal{}, err
 	}
 	removed, err := b.run(ctx, p.quiet, func(ctx context.Context) (int64, error) { return remove(ctx, l, guard, table) })
 	if err != nil {
 		return removed, err
 	}
-	return removed, removed.vacuum(ctx, l, table)
+	err = l.vacuum(ctx, table, &removed)
+	return removed, err
 }
 
 // vacuum makes the room of the removed records free, at the pace of autovacuum.
-func (r *Removal) vacuum(ctx context.Context, l *lab, table string) error {
+func (l *lab) vacuum(ctx context.Context, table string, r *results.Removal) error {
 	before, err := l.walPosition(ctx)
 	if err != nil {
 		return err
@@ -190,24 +155,4 @@ func (l *lab) sampleExpired(ctx context.Context, table string, records int) (sou
 	err := l.own.QueryRow(ctx, `SELECT array_agg(message_id) FROM `+table+` TABLESAMPLE BERNOULLI (least(100, 5e6 / $1::int))
 WHERE processed_at < now() - interval '1 hour'`, records).Scan(&s.old)
 	return s, err
-}
-
-// weigh deletes from the first blocks of the table as Sweep does, and rolls back. Locking the records first writes the
-// images.
-func (r *Retention) weigh(ctx context.Context, l *lab, table string) error {
-	tx, err := l.own.Begin(ctx)
-	if err != nil {
-		return err
-	}
-	defer tx.Rollback(ctx) //nolint:errcheck // nothing of it is wanted
-	var records float64
-	err = tx.QueryRow(ctx, `SELECT count(*) FROM (SELECT FROM `+table+` WHERE ctid < '(10,0)' FOR UPDATE) AS locked`).
-		Scan(&records)
-	if err != nil {
-		return err
-	}
-	sweep := sqlgen.NewSweep(sqlgen.Table{Layout: layout.Plain, Schema: sqlgen.DefaultSchema, Name: table}, sqlgen.Expired).Delete
-	wal, err := explainedWAL(ctx, tx, sweep, "(0,0)", "(10,0)", consumer, int(retained.Seconds()))
-	r.SweepBytes = wal.Bytes / records
-	return err
 }

@@ -10,23 +10,24 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/txidem/txidem-go/integration/bench/results"
 	"github.com/txidem/txidem-go/migrations"
 	"github.com/txidem/txidem-go/txidem"
 )
 
 // maintainName is expiry by the end of a partition.
-const maintainName = "Maintain"
+const maintainName = "Partition drop"
 
 // partitionRemoval fills a partition with as many expired records as the other tables have in all, and has Maintain drop it
 // beside deliveries and one handler that stays in its transaction all the while.
-func (l *lab) partitionRemoval(ctx context.Context, p plan) (Removal, error) {
+func (l *lab) partitionRemoval(ctx context.Context, p plan) (results.Removal, error) {
 	cfg := &migrations.Config{Table: "bench_days", PartitionBy: migrations.Day}
 	if err := l.fillPartition(ctx, cfg, p.retention); err != nil {
-		return Removal{}, err
+		return results.Removal{}, err
 	}
 	pool, err := l.pool(ctx, loopback, retentionWorkers+2, nil)
 	if err != nil {
-		return Removal{}, err
+		return results.Removal{}, err
 	}
 	defer pool.Close()
 	today := time.Now()
@@ -35,10 +36,10 @@ func (l *lab) partitionRemoval(ctx context.Context, p plan) (Removal, error) {
 		MessageTime: func(string) (time.Time, bool) { return today, true },
 	})
 	if err != nil {
-		return Removal{}, err
+		return results.Removal{}, err
 	}
 	c := &client{pool: pool, guard: guard}
-	b := beside{lab: l, deliveries: single(processName, true, c.process)}
+	b := beside{lab: l, deliveries: single(results.Wrap, c.process)}
 	r, err := b.run(ctx, p.quiet, func(ctx context.Context) (int64, error) {
 		return int64(p.retention), holding(ctx, guard, func() error { return l.dropExpired(ctx, cfg) })
 	})
@@ -95,7 +96,7 @@ WHERE pg_relation_filepath(relid) IS NOT NULL`, table)
 			err = errors.Join(err, evictFile(file))
 		}
 		if err != nil {
-			l.say("%s stays in the system's cache, and to remove it takes longer: %v", table, err)
+			l.say("cannot evict %s from the page cache, so dropping it takes longer: %v", table, err)
 			return nil
 		}
 	}
@@ -106,7 +107,7 @@ WHERE pg_relation_filepath(relid) IS NOT NULL`, table)
 func (l *lab) dropExpired(ctx context.Context, cfg *migrations.Config) error {
 	report, err := l.maintain(ctx, cfg, partitionRetained)
 	if err == nil && len(report.Dropped) != 1 {
-		err = fmt.Errorf("not one partition was dropped: %s", report)
+		err = fmt.Errorf("expected exactly one dropped partition: %s", report)
 	}
 	return err
 }

@@ -5,22 +5,13 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/txidem/txidem-go/integration/bench/results"
 	"github.com/txidem/txidem-go/migrations"
 	"github.com/txidem/txidem-go/txidem"
 )
 
-// Vacuum is what it costs to have autovacuum come when this share of a table has been swept. As many new records come in as
-// are removed.
-type Vacuum struct {
-	Share   float64 `json:"share"`
-	Rounds  int     `json:"rounds"`
-	Seconds float64 `json:"seconds_a_million_removed"`
-	Bytes   float64 `json:"wal_bytes_a_record_removed"`
-	Size    float64 `json:"size"` // of the table and its index, as a multiple of what its records need
-}
-
 // vacuumRounds is in the order in which a table grows: a larger share needs more room.
-var vacuumRounds = []Vacuum{{Share: 0.01, Rounds: 5}, {Share: 0.05, Rounds: 4}, {Share: 0.2, Rounds: 3}}
+var vacuumRounds = []results.Vacuum{{Share: 0.01, Rounds: 5}, {Share: 0.05, Rounds: 4}, {Share: 0.2, Rounds: 3}}
 
 // aging is a table whose records are of all ages. The clock is the number of the record that expires next: the retention
 // shrinks, and no time has to pass.
@@ -42,7 +33,7 @@ SELECT lpad(to_hex(n), 12, '0') || substr(gen_random_uuid()::text, 13), $1::text
 FROM generate_series($2::int, $3::int) AS n`
 
 // vacuums sweeps and vacuums as autovacuum would, at its pace.
-func (l *lab) vacuums(ctx context.Context, records int) (all []Vacuum, err error) {
+func (l *lab) vacuums(ctx context.Context, records int) (all []results.Vacuum, err error) {
 	if _, err := migrations.Apply(ctx, l.own, &migrations.Config{Table: agingTable}); err != nil {
 		return nil, err
 	}
@@ -70,15 +61,15 @@ func (l *lab) vacuums(ctx context.Context, records int) (all []Vacuum, err error
 		var size float64
 		size, err = a.size(ctx)
 		v.Size = size / full
-		l.say("VACUUM after %.0f %%: %.1f s a million records removed, %.2f of the size", v.Share*100, v.Seconds, v.Size)
+		l.say("VACUUM after %.0f %%: %.1f s per million records removed, %.2f times the initial size", v.Share*100, v.Seconds, v.Size)
 		all = append(all, v)
 	}
 	return all, err
 }
 
 // measure lets records come and go.
-func (a *aging) measure(ctx context.Context, v *Vacuum) error {
-	var removed Removal
+func (a *aging) measure(ctx context.Context, v *results.Vacuum) error {
+	var removed results.Removal
 	for range v.Rounds {
 		n := int(v.Share * float64(a.records))
 		if err := a.add(ctx, n); err != nil {
@@ -88,8 +79,8 @@ func (a *aging) measure(ctx context.Context, v *Vacuum) error {
 		if err != nil {
 			return err
 		}
-		round := Removal{Deleted: deleted}
-		if err := round.vacuum(ctx, a.lab, agingTable); err != nil {
+		round := results.Removal{Deleted: deleted}
+		if err := a.lab.vacuum(ctx, agingTable, &round); err != nil {
 			return err
 		}
 		removed.Deleted += deleted

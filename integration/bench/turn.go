@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"fmt"
-	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -37,19 +36,6 @@ func (c contender) turn(ctx context.Context, ids source, workers int, d time.Dur
 	return c.together(ctx, workers, func(ctx context.Context, s *stretch) error { return c.work(ctx, ids, d, s) })
 }
 
-// share lets the workers make these deliveries, each taking the next one when it is done with its last.
-func (c contender) share(ctx context.Context, deliveries [][]string, workers int) (stretch, error) {
-	var taken atomic.Int64
-	return c.together(ctx, workers, func(ctx context.Context, s *stretch) error {
-		for i := taken.Add(1); i <= int64(len(deliveries)); i = taken.Add(1) {
-			if err := c.deliverTimed(ctx, deliveries[i-1], s); err != nil {
-				return err
-			}
-		}
-		return nil
-	})
-}
-
 // together runs the workers and adds up what they did.
 func (c contender) together(
 	ctx context.Context, workers int, work func(ctx context.Context, s *stretch) error,
@@ -60,7 +46,7 @@ func (c contender) together(
 		group.Go(func() error { return work(ctx, &done[i]) })
 	}
 	if err := group.Wait(); err != nil {
-		return stretch{}, fmt.Errorf("%s: %w", c.name, err)
+		return stretch{}, fmt.Errorf("%s: %w", c.Name, err)
 	}
 	all := stretch{}
 	for _, s := range done {
@@ -73,7 +59,7 @@ func (c contender) together(
 // work is one worker's part of a turn. Making ids takes no time that counts.
 func (c contender) work(ctx context.Context, ids source, d time.Duration, s *stretch) error {
 	for begin := time.Now(); ; {
-		if err := c.deliverTimed(ctx, ids.take(c.batch), s); err != nil {
+		if err := c.deliverTimed(ctx, ids.take(c.Batch), s); err != nil {
 			return err
 		}
 		if time.Since(begin) >= d {

@@ -9,4 +9,4 @@ package cputime
 import "errors"
 
 // ErrNotMeasurable is returned when a processor time cannot be read here.
-var ErrNotMeasurable = errors.New("processor time is not measurable")
+var ErrNotMeasurable = errors.New("CPU time is not measurable")

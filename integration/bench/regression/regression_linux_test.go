@@ -1,4 +1,5 @@
-// Package regression compares the cost of a delivery in the working tree with a release. docs/cost.md describes the method.
+// Package regression compares the cost of a delivery in the working tree with another commit.
+// docs/performance.md describes the method.
 package regression
 
 import (
@@ -11,6 +12,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
+	"github.com/txidem/txidem-go/integration/bench/results"
 	"github.com/txidem/txidem-go/integration/harness/await"
 	"github.com/txidem/txidem-go/integration/harness/need"
 	"github.com/txidem/txidem-go/integration/harness/pgserver"
@@ -18,7 +20,11 @@ import (
 	"github.com/txidem/txidem-go/integration/harness/testdb"
 )
 
-var baseline = flag.String("baseline", "e42e5d7", "the commit or tag to compare the working tree with")
+var (
+	baseline = flag.String("baseline", "71043f6", "the commit or tag to compare the working tree with")
+	duration = flag.Duration("duration", 4*time.Minute, "how long to measure without a standby; the standby gets a sixth as long")
+	out      = flag.String("out", "", "write the results to this `file`")
+)
 
 // The control is a second instance of the baseline. Its difference from the first is noise.
 const (
@@ -31,26 +37,33 @@ const (
 func BenchmarkAgainstRelease(b *testing.B) {
 	old := release.Extract(b, *baseline).BuildDir(b, "probe")
 	programs := [sides]string{before: old, after: release.WorkingTree(b).BuildDir(b, "probe"), control: old}
+	r := &results.Regression{Baseline: *baseline}
 	b.Run("standalone", func(b *testing.B) {
 		_, conn := startPrimary(b, "off")
-		compare(b, conn, programs, time.Duration(need.Size(3, 240))*time.Second)
+		r.PostgreSQL = conn.PgConn().ParameterStatus("server_version")
+		r.Standalone = compare(b, conn, programs, need.Size(2, 30), *duration)
 	})
 	b.Run("standby", func(b *testing.B) {
 		primary, conn := startPrimary(b, "on")
 		addStandby(b, primary, conn)
-		compare(b, conn, programs, time.Duration(need.Size(3, 100))*time.Second)
+		r.PostgreSQL = conn.PgConn().ParameterStatus("server_version")
+		r.Standby = compare(b, conn, programs, need.Size(2, 6), *duration/6)
 	})
+	fmt.Println(results.Format(r.Tables()))
+	if *out != "" && !b.Failed() && !testing.Short() {
+		require.NoError(b, results.Write(*out, r))
+	}
 }
 
-func compare(b *testing.B, conn *pgx.Conn, programs [sides]string, limit time.Duration) {
+// compare runs trials until limit has passed. With -short it runs only the two that an interval needs.
+func compare(b *testing.B, conn *pgx.Conn, programs [sides]string, rounds int, limit time.Duration) results.Comparison {
 	b.Helper()
 	var trials []trial
-	for start := time.Now(); len(trials) < 2 || time.Since(start) < limit; {
-		trials = append(trials, runTrial(b, conn, programs))
+	for start := time.Now(); len(trials) < 2 || !testing.Short() && time.Since(start) < limit; {
+		trials = append(trials, runTrial(b, conn, programs, rounds))
 	}
-	fmt.Printf("\n%s → working tree, PostgreSQL %s, %d trials\n\n%s\n",
-		*baseline, conn.PgConn().ParameterStatus("server_version"), len(trials), table(trials))
 	b.ReportMetric(0, "ns/op")
+	return summarize(trials)
 }
 
 // startPrimary starts a server on which no vacuum or checkpoint adds WAL during a trial.

@@ -14,23 +14,33 @@ import (
 	"github.com/txidem/txidem-go/integration/harness/child"
 )
 
-const (
-	roundsPerTrial  = 30
-	messagesPerTurn = 20
-)
-
 // The metrics of a delivery, in the order in which the probe prints them.
 const (
 	roundTrips = iota
-	walBytes
-	cpuTime
 	latency
+	walBytes
+	clientCPU
+	totalCPU
 	metrics
 )
 
+// scenario names one of the probe's scenarios, with the calls in a turn and the messages in a call.
+type scenario struct {
+	name         string
+	calls, batch int
+}
+
 var (
-	scenarios  = [...]string{"Process", "Pipeline", "Process+retention", "Process+backlog"}
-	deliveries = [...]string{"first", "duplicate"}
+	scenarios = [...]scenario{
+		{"Process", 20, 1},
+		{"Pipeline", 20, 1},
+		{"ProcessBatch of 100", 4, 100},
+		{"ClaimTx", 20, 1},
+		{"RunSQL", 20, 1},
+		{"Process, recent message", 20, 1},
+		{"Process, hour-old message", 20, 1},
+	}
+	deliveries = [...]string{"First", "Duplicate"}
 )
 
 type costs [len(deliveries)][metrics]float64
@@ -39,16 +49,16 @@ type costs [len(deliveries)][metrics]float64
 // clients, backends and tables.
 type trial [sides][len(scenarios)]costs
 
-func runTrial(b *testing.B, conn *pgx.Conn, programs [sides]string) trial {
+func runTrial(b *testing.B, conn *pgx.Conn, programs [sides]string, rounds int) trial {
 	b.Helper()
 	var probes [sides]probe
 	for slot, side := range rand.Perm(sides) {
 		probes[side] = startProbe(b, conn, programs[side], fmt.Sprint("probe", slot))
 	}
 	var warmup, measured trial
-	warmup.addRound(b, probes)
-	for range roundsPerTrial {
-		measured.addRound(b, probes)
+	warmup.addRound(b, probes, rounds)
+	for range rounds {
+		measured.addRound(b, probes, rounds)
 	}
 	for _, p := range probes {
 		require.Zero(b, p.process.End())
@@ -56,12 +66,13 @@ func runTrial(b *testing.B, conn *pgx.Conn, programs [sides]string) trial {
 	return measured
 }
 
-// addRound gives each side one turn at each scenario, in random order.
-func (t *trial) addRound(b *testing.B, probes [sides]probe) {
+// addRound gives each side one turn at each scenario, in random order. With a fixed order of scenarios, a build's garbage
+// collections would fall into the same ones in every trial.
+func (t *trial) addRound(b *testing.B, probes [sides]probe, rounds int) {
 	b.Helper()
-	for s, scenario := range scenarios {
+	for _, s := range rand.Perm(len(scenarios)) {
 		for _, side := range rand.Perm(sides) {
-			probes[side].addTurn(b, scenario, &t[side][s])
+			probes[side].addTurn(b, scenarios[s], &t[side][s], rounds)
 		}
 	}
 }
@@ -84,16 +95,16 @@ func startProbe(b *testing.B, conn *pgx.Conn, program, database string) probe {
 	return probe{process: process, output: bufio.NewReader(output)}
 }
 
-func (p probe) addTurn(b *testing.B, scenario string, mean *costs) {
+func (p probe) addTurn(b *testing.B, s scenario, mean *costs, rounds int) {
 	b.Helper()
-	_, err := fmt.Fprintln(p.process, scenario, messagesPerTurn)
+	_, err := fmt.Fprintf(p.process, "%q %d %d\n", s.name, s.calls, s.batch)
 	require.NoError(b, err)
 	for delivery := range deliveries {
 		for metric := range metrics {
 			var value float64
 			_, err := fmt.Fscan(p.output, &value)
 			require.NoError(b, err, "the probe failed; its error is printed above")
-			mean[delivery][metric] += value / roundsPerTrial
+			mean[delivery][metric] += value / float64(rounds)
 		}
 	}
 }

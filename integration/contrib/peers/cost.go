@@ -3,32 +3,17 @@ package main
 import (
 	"context"
 	"math/rand/v2"
-	"slices"
-	"time"
+
+	"github.com/txidem/txidem-go/integration/bench/results"
 )
 
-// Cost is what a message costs with one consumer. Processor times are microseconds a message, medians over the turns, of
-// this process and of all backends of the contender's database; ratios are medians of those in each round.
-type Cost struct {
-	Contender string   `json:"contender"`
-	Sync      bool     `json:"waits_for_disk"` // otherwise synchronous_commit=off
-	Messages  int      `json:"messages_per_turn"`
-	P50       float64  `json:"p50_ms"`
-	P50Ratio  float64  `json:"p50_to_plain"`
-	Client    *float64 `json:"client_us"` // null where they cannot be read
-	Server    *float64 `json:"server_us"`
-	Both      *float64 `json:"both_us"`
-	Ratio     *float64 `json:"both_to_plain"`
-	Missing   string   `json:"not_measurable,omitempty"` // why there are nulls
-}
-
 // race gives each contender one turn in each round, in a new order.
-func race(ctx context.Context, all []*contender, p plan, sync bool) ([]Cost, error) {
+func race(ctx context.Context, all []*contender, p plan) ([]results.PeerCost, error) {
 	lanes := make([]*lane, len(all))
 	for i, c := range all {
 		defer c.rest()
 		var err error
-		if lanes[i], err = newLane(ctx, c, p, sync); err != nil {
+		if lanes[i], err = newLane(ctx, c, p); err != nil {
 			return nil, err
 		}
 	}
@@ -39,54 +24,20 @@ func race(ctx context.Context, all []*contender, p plan, sync bool) ([]Cost, err
 			}
 		}
 	}
-	costs := make([]Cost, len(lanes))
+	costs := make([]results.PeerCost, len(lanes))
 	for i, l := range lanes {
 		if err := l.audit(ctx); err != nil {
 			return nil, err
 		}
 		costs[i] = l.cost(lanes[0])
-		costs[i].Sync = sync
 	}
 	return costs, nil
 }
 
-func (l *lane) cost(plain *lane) Cost {
-	c := Cost{Contender: l.name, Messages: l.size, Missing: l.turns[0].missing}
-	c.P50 = median(l.times).Seconds() * 1000
-	c.P50Ratio = median(l.times).Seconds() / median(plain.times).Seconds()
-	if c.Missing != "" {
-		return c
+func (l *lane) cost(plain *lane) results.PeerCost {
+	c := results.PeerCost{Contender: l.name, P50: results.Median(l.p50s), CPU: l.cpu.Summary(&plain.cpu)}
+	if l != plain {
+		c.Latency = results.Paired(l.p50s, plain.p50s)
 	}
-	client, server, both := l.each(turn.client), l.each(turn.server), l.each(turn.both)
-	ratios := make([]float64, len(both))
-	for i, base := range plain.each(turn.both) {
-		ratios[i] = both[i] / base
-	}
-	c.Client, c.Server, c.Both, c.Ratio = medianOf(client), medianOf(server), medianOf(both), medianOf(ratios)
 	return c
-}
-
-func medianOf(values []float64) *float64 {
-	m := median(values)
-	return &m
-}
-
-func (l *lane) each(number func(turn) float64) []float64 {
-	all := make([]float64, len(l.turns))
-	for i, t := range l.turns {
-		all[i] = number(t)
-	}
-	return all
-}
-
-func (t turn) client() float64 { return t.perMessage(t.Client) }
-func (t turn) server() float64 { return t.perMessage(t.Server) }
-func (t turn) both() float64   { return t.perMessage(t.Client + t.Server) }
-
-// perMessage is in microseconds.
-func (t turn) perMessage(d time.Duration) float64 { return d.Seconds() * 1e6 / float64(t.messages) }
-
-func median[T float64 | time.Duration](values []T) T {
-	sorted := slices.Sorted(slices.Values(values))
-	return sorted[len(sorted)/2]
 }

@@ -26,7 +26,7 @@ func newDatabase(ctx context.Context, server string) (*database, error) {
 	if err := d.admin(ctx, "CREATE DATABASE "+d.name); err != nil {
 		return nil, err
 	}
-	config, err := d.config(1, true)
+	config, err := d.config(1)
 	if err == nil {
 		d.own, err = connect(ctx, config)
 	}
@@ -42,18 +42,14 @@ func newDatabase(ctx context.Context, server string) (*database, error) {
 // spare connections are for what a library does beside the deliveries.
 const spare = 8
 
-// config is for a pool of a consumer that makes so many deliveries at once. Without sync the server does not wait for
-// its disk.
-func (d *database) config(deliveries int, sync bool) (*pgxpool.Config, error) {
+// config is for a pool of a consumer that makes so many deliveries at once.
+func (d *database) config(deliveries int) (*pgxpool.Config, error) {
 	config, err := pgxpool.ParseConfig(d.server)
 	if err != nil {
 		return nil, err
 	}
 	config.ConnConfig.Database = d.name
 	config.MinConns, config.MaxConns = int32(deliveries), int32(deliveries+spare)
-	if !sync {
-		config.ConnConfig.RuntimeParams["synchronous_commit"] = "off"
-	}
 	return config, nil
 }
 

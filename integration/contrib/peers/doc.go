@@ -1,3 +1,3 @@
-// Command peers holds txidem against other Go libraries that say they keep a message from being processed twice: what a
-// message costs with each, and how many effects a message has that is delivered more than once. See README.md.
+// Command peers compares txidem with other Go libraries that deduplicate messages. It measures the cost per message and counts
+// the effects of a message that is delivered more than once. docs/alternatives.md has the method and the results.
 package main

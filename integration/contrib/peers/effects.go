@@ -8,22 +8,13 @@ import (
 	"time"
 
 	"github.com/google/uuid"
+
+	"github.com/txidem/txidem-go/integration/bench/results"
 )
 
-// Effects is how many effects one message had when it was delivered more than once. The right number is always one.
-type Effects struct {
-	Contender string `json:"contender"`
-	Copies    int    `json:"copies"` // of one message, delivered at once to two consumers
-
-	AtOnce    int `json:"effects_of_copies_at_once"`
-	Errors    int `json:"copies_answered_by_an_error"` // and so delivered again later
-	Failed    int `json:"effects_after_a_failed_delivery"`
-	Restarted int `json:"effects_after_a_restart"`
-}
-
 // tryAll counts the effects of every contender.
-func tryAll(ctx context.Context, all []*contender, p plan) ([]Effects, error) {
-	var found []Effects
+func tryAll(ctx context.Context, all []*contender, p plan) ([]results.Effects, error) {
+	var found []results.Effects
 	for _, c := range all {
 		e, err := c.try(ctx, p)
 		c.rest()
@@ -35,9 +26,9 @@ func tryAll(ctx context.Context, all []*contender, p plan) ([]Effects, error) {
 	return found, nil
 }
 
-func (c *contender) try(ctx context.Context, p plan) (e Effects, err error) {
-	e = Effects{Contender: c.name, Copies: p.copies}
-	if e.AtOnce, e.Errors, err = c.atOnce(ctx, p); err != nil {
+func (c *contender) try(ctx context.Context, p plan) (e results.Effects, err error) {
+	e = results.Effects{Contender: c.name, Deliveries: p.copies}
+	if e.Concurrent, e.Errors, err = c.atOnce(ctx, p); err != nil {
 		return e, err
 	}
 	if e.Failed, err = c.failed(ctx); err != nil {
@@ -58,7 +49,7 @@ func (c *contender) atOnce(ctx context.Context, p plan) (effects, failed int, er
 	defer cancel()
 	var fleet [2]consumer
 	for i := range fleet {
-		if fleet[i], err = c.consumer(ctx, p.copies, true); err != nil {
+		if fleet[i], err = c.consumer(ctx, p.copies); err != nil {
 			return 0, 0, err
 		}
 	}
@@ -99,7 +90,7 @@ func together(ctx context.Context, fleet []consumer, n int, id func() string) in
 // the message comes again, as from a broker.
 func (c *contender) failed(ctx context.Context) (int, error) {
 	defer c.rest()
-	n, err := c.consumer(ctx, 1, true)
+	n, err := c.consumer(ctx, 1)
 	if err != nil {
 		return 0, err
 	}
@@ -116,7 +107,7 @@ func (c *contender) failed(ctx context.Context) (int, error) {
 func (c *contender) restarted(ctx context.Context) (int, error) {
 	id := uuid.NewString()
 	for range 2 {
-		n, err := c.consumer(ctx, 1, true)
+		n, err := c.consumer(ctx, 1)
 		if err != nil {
 			return 0, err
 		}

@@ -8,37 +8,31 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/txidem/txidem-go/integration/bench/cputime"
+	"github.com/txidem/txidem-go/integration/bench/results"
 )
 
 // lane is a contender's consumer with what it has done.
 type lane struct {
 	*contender
 	consumer consumer
-	before   int // effects that were there
-	size     int // messages in a turn
-	done     int // messages in all
-	times    []time.Duration
-	turns    []turn
-}
-
-// turn is what one took.
-type turn struct {
-	cputime.Spent
-	missing  string // why processor time cannot be read, or empty
-	messages int
+	before   int       // effects that were there
+	size     int       // messages in a turn
+	done     int       // messages in all
+	p50s     []float64 // median latency of each turn, in milliseconds
+	cpu      results.CPUTurns
 }
 
 // sizings is how often the size of a turn is tried. The first ones warm up, and the most counts.
 const sizings = 4
 
 // newLane begins a consumer, warms it up and finds out how many messages fit into a slice.
-func newLane(ctx context.Context, c *contender, p plan, sync bool) (*lane, error) {
+func newLane(ctx context.Context, c *contender, p plan) (*lane, error) {
 	before, err := c.database.effects(ctx, "")
 	if err != nil {
 		return nil, err
 	}
 	l := &lane{contender: c, before: before}
-	if l.consumer, err = c.consumer(ctx, 1, sync); err != nil {
+	if l.consumer, err = c.consumer(ctx, 1); err != nil {
 		return nil, err
 	}
 	for range sizings {
@@ -71,18 +65,20 @@ func (l *lane) turn(ctx context.Context) error {
 		return err
 	}
 	after, err := meter.Read()
-	l.turns = append(l.turns, turn{after.Since(before), meter.Missing(), len(ids)})
+	l.cpu.Add(after.Since(before), len(ids), meter.Missing())
 	return err
 }
 
 func (l *lane) deliverAll(ctx context.Context, ids []string) error {
-	for _, id := range ids {
+	millis := make([]float64, len(ids))
+	for i, id := range ids {
 		start := time.Now()
 		if err := l.deliver(ctx, id); err != nil {
 			return err
 		}
-		l.times = append(l.times, time.Since(start))
+		millis[i] = time.Since(start).Seconds() * 1000
 	}
+	l.p50s = append(l.p50s, results.Median(millis))
 	return nil
 }
 

@@ -14,7 +14,7 @@ const libraryName = "txidem, Process"
 
 // library is txidem.
 func library() peer {
-	return peer{name: libraryName, module: "github.com/txidem/txidem-go", open: openLibrary}
+	return peer{name: libraryName, open: openLibrary}
 }
 
 func openLibrary(ctx context.Context, config *pgxpool.Config, h *handler) (consumer, error) {

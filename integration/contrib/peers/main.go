@@ -9,13 +9,14 @@ import (
 	"os/signal"
 	"syscall"
 
+	"github.com/txidem/txidem-go/integration/bench/results"
 	"github.com/txidem/txidem-go/integration/harness/pgserver"
 )
 
 func main() {
 	p := fullPlan()
 	file := flag.String("json", "", "write the figures to this `file`")
-	flag.IntVar(&p.rounds, "rounds", p.rounds, "turns of each contender")
+	flag.IntVar(&p.rounds, "rounds", p.rounds, "number of rounds")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
@@ -37,9 +38,9 @@ func run(ctx context.Context, p plan, file string) (err error) {
 	if err != nil {
 		return err
 	}
-	err = r.write(os.Stdout)
+	_, err = fmt.Print(results.Format(r.Tables()))
 	if file != "" {
-		err = errors.Join(err, r.writeJSON(file))
+		err = errors.Join(err, results.Write(file, r))
 	}
 	return err
 }

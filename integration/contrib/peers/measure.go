@@ -5,10 +5,12 @@ import (
 	"errors"
 
 	"github.com/jackc/pgx/v5"
+
+	"github.com/txidem/txidem-go/integration/bench/results"
 )
 
 // measure does all of it on a server.
-func measure(ctx context.Context, server string, p plan) (r *Report, err error) {
+func measure(ctx context.Context, server string, p plan) (r *results.Peers, err error) {
 	r = newReport()
 	var all []*contender
 	defer func() { err = errors.Join(err, endAll(ctx, all)) }()
@@ -22,12 +24,8 @@ func measure(ctx context.Context, server string, p plan) (r *Report, err error) 
 	if r.PostgreSQL, err = serverVersion(ctx, server); err != nil {
 		return nil, err
 	}
-	for _, sync := range []bool{false, true} {
-		costs, err := race(ctx, all, p, sync)
-		if err != nil {
-			return nil, err
-		}
-		r.Costs = append(r.Costs, costs...)
+	if r.Costs, err = race(ctx, all, p); err != nil {
+		return nil, err
 	}
 	r.Effects, err = tryAll(ctx, all, p)
 	return r, err

@@ -6,7 +6,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 )
 
-const plainName = "plain transaction, no dedupe"
+const plainName = "Plain transaction, no deduplication"
 
 func plain() peer { return peer{name: plainName, open: openPlain} }
 

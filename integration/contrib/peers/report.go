@@ -1,25 +1,14 @@
 package main
 
 import (
-	"encoding/json"
-	"fmt"
-	"os"
 	"runtime"
 	"runtime/debug"
+
+	"github.com/txidem/txidem-go/integration/bench/results"
 )
 
-// Report is all that a run has measured.
-type Report struct {
-	Go         string            `json:"go"`
-	Cores      int               `json:"cores"`
-	PostgreSQL string            `json:"postgresql"`
-	Modules    map[string]string `json:"modules"`
-	Costs      []Cost            `json:"costs"`
-	Effects    []Effects         `json:"effects"`
-}
-
-func newReport() *Report {
-	r := &Report{Go: runtime.Version(), Cores: runtime.NumCPU(), Modules: map[string]string{}}
+func newReport() *results.Peers {
+	r := &results.Peers{Go: runtime.Version(), Cores: runtime.NumCPU(), Modules: map[string]string{}}
 	for _, p := range peers() {
 		if p.module != "" {
 			r.Modules[p.module] = version(p.module)
@@ -38,19 +27,10 @@ func version(module string) string {
 		switch {
 		case m.Path != module:
 		case m.Replace != nil, m.Version == "(devel)":
-			return "from a folder"
+			return "(local checkout)"
 		default:
 			return m.Version
 		}
 	}
 	return "unknown"
-}
-
-// writeJSON writes the report to a file.
-func (r *Report) writeJSON(file string) error {
-	text, err := json.MarshalIndent(r, "", "  ")
-	if err != nil {
-		return fmt.Errorf("render %s: %w", file, err)
-	}
-	return os.WriteFile(file, append(text, '\n'), 0o644)
 }

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"database/sql"
 	"errors"
 	"fmt"
 	"net"
@@ -9,6 +10,7 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5/pgxpool"
+	"github.com/jackc/pgx/v5/stdlib"
 
 	"github.com/txidem/txidem-go/integration/bench/cputime"
 )
@@ -16,6 +18,7 @@ import (
 // meter measures the work done through its pool, on a server that is otherwise idle.
 type meter struct {
 	pool   *pgxpool.Pool
+	db     *sql.DB // borrows the pool's connection
 	cpu    *cputime.Meter
 	writes atomic.Int64 // pgx writes once per round trip
 }
@@ -40,17 +43,42 @@ func newMeter(ctx context.Context, dsn string) (*meter, error) {
 		conn, err := dial(ctx, network, address)
 		return countingConn{Conn: conn, writes: &m.writes}, err
 	}
+	cfg.ShouldPing = func(context.Context, pgxpool.ShouldPingParams) bool { return false } // a ping would count as a round trip
 	if m.pool, err = pgxpool.NewWithConfig(ctx, cfg); err != nil {
 		return nil, err
 	}
+	if err := m.connect(ctx); err != nil {
+		return nil, err
+	}
+	m.db = stdlib.OpenDBFromPool(m.pool)
 	if m.cpu, err = cputime.NewMeter(ctx, m.pool); err == nil && m.cpu.Missing() != "" {
 		err = errors.New(m.cpu.Missing())
 	}
 	return m, err
 }
 
-// report runs work and prints its cost per delivery.
-func (m *meter) report(ctx context.Context, deliveries int, work func() error) error {
+// connections includes a second one, on which ClaimTx waits for a synchronous standby.
+const connections = 2
+
+// connect opens the connections, because the CPU meter only finds backends that already exist.
+func (m *meter) connect(ctx context.Context) error {
+	for range connections {
+		conn, err := m.pool.Acquire(ctx)
+		if err != nil {
+			return err
+		}
+		defer conn.Release()
+	}
+	return nil
+}
+
+func (m *meter) close() {
+	_ = m.db.Close() // it holds no idle connections
+	m.pool.Close()
+}
+
+// report runs work and prints its cost.
+func (m *meter) report(ctx context.Context, calls, messages int, work func() error) error {
 	walBefore, walBeforeErr := m.walPosition(ctx)
 	cpuBefore, cpuBeforeErr := m.cpu.Read()
 	m.writes.Store(0)
@@ -62,12 +90,13 @@ func (m *meter) report(ctx context.Context, deliveries int, work func() error) e
 	if err := errors.Join(walBeforeErr, cpuBeforeErr, workErr, cpuAfterErr, walAfterErr); err != nil {
 		return err
 	}
-	if m.pool.Stat().NewConnsCount() != 1 {
-		return errors.New("the pool opened a second connection, whose CPU time is not measured")
+	if m.pool.Stat().NewConnsCount() != connections {
+		return errors.New("the pool opened another connection, whose CPU time is not measured")
 	}
 	cpu := cpuAfter.Since(cpuBefore)
-	each := func(total int64) float64 { return float64(total) / float64(deliveries) }
-	_, err := fmt.Println(each(trips), each(walAfter-walBefore), each((cpu.Client + cpu.Server).Microseconds()), each(elapsed.Microseconds()))
+	per := func(total int64, n int) float64 { return float64(total) / float64(n) }
+	_, err := fmt.Println(per(trips, calls), per(elapsed.Microseconds(), calls), per(walAfter-walBefore, messages),
+		per(cpu.Client.Microseconds(), messages), per((cpu.Client+cpu.Server).Microseconds(), messages))
 	return err
 }
 
