@@ -33,9 +33,8 @@ type run struct {
 	mode       mode
 	event      delivery
 	budget     budget
-	tx         transaction    // of the attempt
-	handed     handlertx.Room // of the first call of the handler
-	held       held           // the same
+	tx         transaction // of the attempt
+	held       held        // the same
 	handlerRan bool
 	doubtful   bool // the handler may have ended a transaction unseen, and committed by itself
 
@@ -212,11 +211,7 @@ func (r *run) underClaim(ctx context.Context, t *transaction, w work) attemptRes
 
 // hand makes what the handler gets. What it had in an earlier attempt stays revoked, whoever has kept it.
 func (r *run) hand(ctx context.Context, t *transaction) (*handlertx.Tx, *held) {
-	room := &r.handed
-	if r.handlerRan {
-		room = &handlertx.Room{}
-	}
-	return room.New(t.conn.Conn(), t.tx), r.hold(ctx)
+	return handlertx.New(t.conn.Conn(), t.tx), r.hold(ctx)
 }
 
 // hold makes the context that the handler gets.

@@ -1,5 +1,6 @@
-// Package fault says whether a failed delivery is the fault of the message or of the system around it. Package txidem marks
-// errors where it knows more than the error shows, such as that the statement was the claim.
+// Package fault says whether a failed delivery is the fault of the message or of the system around it. The library marks
+// errors where it knows more than the error shows, such as that the statement was the claim. The package also declares the
+// errors that several layers share.
 package fault
 
 import (

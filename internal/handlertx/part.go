@@ -16,7 +16,7 @@ const (
 // Part is a part of the transaction, in a savepoint, for a handler that is called several times in it. What the handler gets
 // is revoked when it has returned, so that nothing of one part is used in the next.
 type Part struct {
-	room  Room
+	tx    *Tx
 	whole *Tx
 }
 
@@ -24,19 +24,20 @@ type Part struct {
 func (p *Part) Begin(ctx context.Context, whole *Tx) (*Tx, error) {
 	p.whole = whole
 	_, err := whole.Exec(ctx, savePart)
-	return p.room.New(whole.state.conn, whole.tx), err
+	p.tx = New(whole.state.conn, whole.tx)
+	return p.tx, err
 }
 
 // Revoke is [Tx.Revoke] for the part. What concerns the whole transaction is noted there.
 func (p *Part) Revoke() Use {
-	use := p.room.tx.Revoke()
+	use := p.tx.Revoke()
 	s := p.whole.state
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.use.Misuse = cmp.Or(s.use.Misuse, use.Misuse)
 	s.use.Lost = cmp.Or(s.use.Lost, use.Lost)
 	s.use.Doubtful = s.use.Doubtful || use.Doubtful
-	s.busy = s.busy || p.room.state.inProgress()
+	s.busy = s.busy || p.tx.state.inProgress()
 	return use
 }
 

@@ -113,7 +113,7 @@ func (s *state) doubtScan(dest []any) {
 // refuse says why a statement must not be sent. The caller holds the lock.
 func (s *state) refuse(sql string) error {
 	if s.revoked {
-		return fmt.Errorf("%w: the handler that it was handed to has returned", pgx.ErrTxClosed)
+		return fmt.Errorf("%w: its handler has returned", pgx.ErrTxClosed)
 	}
 	if s.busy {
 		return s.blame(fmt.Errorf("%w: a statement was begun before the result of another was closed, "+
@@ -123,7 +123,7 @@ func (s *state) refuse(sql string) error {
 		return err
 	}
 	if control := sqltext.Control(sql); control != "" {
-		return s.blame(fmt.Errorf("%w: %s is refused: return nil to commit, an error to roll back, use tx.Begin for a savepoint",
+		return s.blame(fmt.Errorf("%w: %s is not allowed: return nil to commit, an error to roll back, use tx.Begin for a savepoint",
 			ErrTxControl, control))
 	}
 	return nil
@@ -133,7 +133,7 @@ func (s *state) refuse(sql string) error {
 func (s *state) refuseEnd(method string, first *error) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	err := fmt.Errorf("%w: %s is refused: return nil to commit, an error to roll back", ErrTxControl, method)
+	err := fmt.Errorf("%w: %s is not allowed: return nil to commit, an error to roll back", ErrTxControl, method)
 	*first = cmp.Or(*first, err)
 	return err
 }

@@ -18,17 +18,9 @@ type Tx struct {
 
 var _ pgx.Tx = (*Tx)(nil)
 
-// Room is room for a Tx and all that it needs, so that it can be a part of something else.
-type Room struct {
-	tx    Tx
-	state state
-}
-
-// New makes the transaction that is open on a connection ready for a handler. It is called once.
-func (r *Room) New(conn *pgx.Conn, tx pgx.Tx) *Tx {
-	r.state.conn, r.state.user = conn, sessionUser(conn)
-	r.tx = Tx{tx: tx, state: &r.state}
-	return &r.tx
+// New wraps the transaction that is open on conn.
+func New(conn *pgx.Conn, tx pgx.Tx) *Tx {
+	return &Tx{tx: tx, state: &state{conn: conn, user: sessionUser(conn)}}
 }
 
 // Revoke ends the handler's use of the transaction, and of all that came of it: from here on every statement is

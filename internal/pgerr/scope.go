@@ -3,6 +3,8 @@ package pgerr
 import (
 	"database/sql/driver"
 	"errors"
+	"io"
+	"net"
 
 	"github.com/jackc/pgx/v5/pgconn"
 )
@@ -56,4 +58,16 @@ func OfSchema(err error) bool {
 func TableLocked(err error) bool {
 	var pgErr *pgconn.PgError
 	return errors.As(err, &pgErr) && pgErr.Code == LockNotAvailable && pgErr.Routine == "ProcessInterrupts" && OnTable(err)
+}
+
+// BrokenConn reports whether an established connection of any driver broke, so that another one may work.
+func BrokenConn(err error) bool {
+	return !errors.As(err, new(*pgconn.ConnectError)) && (errors.Is(err, driver.ErrBadConn) || errors.Is(err, io.EOF) ||
+		errors.Is(err, io.ErrUnexpectedEOF) || errors.As(err, new(net.Error)) || Fatal(err))
+}
+
+// WaitEnded reports whether lock_timeout, statement_timeout or a cancel request ended a statement's wait for a lock.
+func WaitEnded(err error) bool {
+	state := State(err)
+	return state == LockNotAvailable || state == QueryCanceled
 }
