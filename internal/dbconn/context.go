@@ -3,6 +3,7 @@ package dbconn
 import (
 	"context"
 	"errors"
+	"fmt"
 	"time"
 )
 
@@ -23,7 +24,7 @@ func GraceContext(ctx context.Context) (context.Context, context.CancelFunc) {
 }
 
 // ErrNoResponse means that the client's own timeout ended an operation.
-var ErrNoResponse = errors.New("txidem: no response from the server")
+var ErrNoResponse = errors.New("no response from the server")
 
 // WithTimeout runs fn with a timeout. It returns ErrNoResponse if fn fails because of that timeout, and ctx has not ended.
 func WithTimeout(ctx context.Context, timeout time.Duration, fn func(context.Context) error) error {
@@ -31,7 +32,7 @@ func WithTimeout(ctx context.Context, timeout time.Duration, fn func(context.Con
 	defer cancel()
 	err := fn(limited)
 	if err != nil && limited.Err() != nil && ctx.Err() == nil {
-		return ErrNoResponse
+		return fmt.Errorf("%w: %w", ErrNoResponse, err)
 	}
 	return err
 }
@@ -43,7 +44,7 @@ func (t *Tx) WithDeadline(ctx context.Context, timeout time.Duration, fn func() 
 	err := fn()
 	_ = conn.Conn().SetDeadline(time.Time{})
 	if err != nil && conn.IsClosed() && !time.Now().Before(deadline) && ctx.Err() == nil {
-		return ErrNoResponse
+		return fmt.Errorf("%w: %w", ErrNoResponse, err)
 	}
 	return err
 }

@@ -5,9 +5,11 @@ package dbconn
 import (
 	"context"
 	"database/sql"
+	"errors"
 	"fmt"
 	"reflect"
 
+	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/txidem/txidem-go/internal/fault"
@@ -72,6 +74,17 @@ func (p *Pool) Do(ctx context.Context, fn func(Session) error) error {
 // Read is Do for [Session.Read].
 func (p *Pool) Read(ctx context.Context, fn func(Querier) error) error {
 	return p.Do(ctx, func(s Session) error { return s.Read(ctx, fn) })
+}
+
+// WriteIdempotent is Do for [Session.Write], for a fn that is safe to repeat even after it has committed. It repeats fn once if
+// the outcome of COMMIT is unknown.
+func (p *Pool) WriteIdempotent(ctx context.Context, opts pgx.TxOptions, fn func(Querier) error) error {
+	write := func(s Session) error { return s.Write(ctx, opts, fn) }
+	err := p.Do(ctx, write)
+	if errors.Is(err, fault.ErrCommitUnknown) && ctx.Err() == nil {
+		err = p.Do(ctx, write)
+	}
+	return err
 }
 
 // Once is Do without retries.

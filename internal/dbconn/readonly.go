@@ -62,7 +62,7 @@ func (p *Pool) ResetIfOnStandby(tx pgx.Tx, err error) {
 
 // ExplainReadOnly adds the cause and the remedy to a read-only error. conn is nil for database/sql.
 func ExplainReadOnly(conn *pgx.Conn, err error) error {
-	if err == nil || pgerr.State(err) != pgerr.ReadOnly {
+	if pgerr.State(err) != pgerr.ReadOnly {
 		return err
 	}
 	var standby, byDefault string
