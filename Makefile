@@ -35,7 +35,7 @@ ci: ## what a change must pass; needs micromamba, and what .ci/run sets up
 		'test/contrib FLAGS=-short' 'test/faults FLAGS=-short' 'test/harness FLAGS=-short'
 
 test/all: ## every test at full size, with the race detector and on each PostgreSQL version
-	@.ci/steps test/unit test/integration test/allocations test/harness test/engine test/vet test/contrib test/bench \
+	@.ci/steps test/unit test/integration test/harness test/engine test/vet test/contrib test/bench \
 		test/faults test/protocol test/install 'test/compat SHORT=' test/versions test/brokers/versions
 
 test/unit: ## tests that need no server
@@ -43,9 +43,6 @@ test/unit: ## tests that need no server
 
 test/integration: ## the suite in every exec mode, isolation level and layout, and through PgBouncer
 	$(GOTEST) $(FLAGS) $(SUITE)
-
-test/allocations: ## the allocation limits, which the race detector would exceed
-	$(GOTEST) -run TestAllocations ./integration/core
 
 test/contrib: ## every adapter, the CLI and the demo; test/brokers, http, otel, redis, river and watermill run one part
 	$(GOTEST) -p 3 $(FLAGS) $$(go list ./integration/contrib/... | grep -v /peers) $(addsuffix /...,$(wildcard ./contrib/*)) \

@@ -1,156 +1,159 @@
 package txidem
 
 import (
-	"cmp"
 	"context"
-	"time"
+	"database/sql"
+	"errors"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgxpool"
 
+	"github.com/txidem/txidem-go/internal/claimprobe"
+	"github.com/txidem/txidem-go/internal/dbconn"
+	"github.com/txidem/txidem-go/internal/fault"
+	"github.com/txidem/txidem-go/internal/pgerr"
+	"github.com/txidem/txidem-go/internal/record"
 	"github.com/txidem/txidem-go/internal/sqlgen"
 )
 
-// claimGrace is how much later than InFlightWait the client gives up on a claim by itself. The server's lock_timeout
-// comes first in the ordinary case and keeps the connection. It restarts for every copy that takes over, and does not
-// cover a lock on the table that is met before the statement runs: this is the bound for those.
-const claimGrace = time.Second
-
-// begin sends BEGIN and the claim in one round trip. It reports whether the claim is ours. Without an error t is open then,
-// and the caller must end it; after one it has ended.
+// ClaimTx claims a message in a transaction that you own, such as a unit of work or another library's transaction. The record
+// commits or rolls back with it.
 //
-// The race this decides: two deliveries of one message insert the same key. The unique index lets one INSERT through and
-// makes the other wait until the first transaction ends. After its COMMIT the other inserts no row, after its ROLLBACK,
-// or the death of its connection, the other inserts the row and runs the handler.
-func (g *Guard) begin(ctx context.Context, t *transaction, beginning *pgx.Batch, m *message) (bool, error) {
-	limit := limitClaim(t.conn, g.claimTime())
-	claim, own := g.claims(m)
-	t.first.begin(beginning)
-	t.first.clear(g, m, g.wait)
-	t.first.queue(claim.One, own, m.id, g.consumer, g.wait, g.idle)
-	claimed, err := t.open(ctx)
-	expired := limit.lift()
+//   - [Claimed]: the message is new. Do the work in the same transaction and savepoint, and commit.
+//   - [Duplicate]: skip the work. The transaction remains usable.
+//   - [Unguarded]: the id is empty. Do the work.
+//   - An error: roll back, because the transaction may be aborted.
+//
+// The outcome is never Processed, because nothing is committed yet. On success, lock_timeout is unchanged.
+//
+// ClaimTx waits up to [Config.InFlightWait] for a concurrent delivery. Under REPEATABLE READ or SERIALIZABLE, that delivery's
+// commit causes SQLSTATE 40001: begin a new transaction. To avoid deadlocks, claim several messages in the order of their ids.
+//
+// Under synchronous replication, commit after a Duplicate too, and ack only if the commit succeeds; see docs/replication.md.
+// If the transaction is on a standby, as after a failover, ClaimTx resets the Guard's pool.
+func (g *Guard) ClaimTx(ctx context.Context, tx pgx.Tx, id string, opts ...Option) (Outcome, error) {
+	if isNil(tx) {
+		return 0, errors.New("txidem: ClaimTx needs a transaction, got nil")
+	}
+	if err := g.ready(); err != nil {
+		return 0, err
+	}
+	outcome, err := g.join(ctx, dbconn.Pgx(tx), id, opts)
+	g.table.Pool.ResetIfOnStandby(tx, err)
+	return outcome, err
+}
+
+// SQLTx is a database/sql transaction. *sql.Tx implements it, and so do the transactions of sqlx, of ent's SQL driver, and of
+// ent's client with the sql/execquery feature. For bun, pass tx.Tx, because bun's own methods take ? placeholders. For GORM,
+// pass tx.Statement.ConnPool.(txidem.SQLTx). Commit is required only so that a *sql.DB cannot be passed by mistake.
+type SQLTx interface {
+	QueryContext(ctx context.Context, query string, args ...any) (*sql.Rows, error)
+	Commit() error
+}
+
+// ClaimSQL is [Guard.ClaimTx] for a database/sql transaction, with any PostgreSQL driver that takes $1 placeholders. It does
+// not call Commit.
+func (g *Guard) ClaimSQL(ctx context.Context, tx SQLTx, id string, opts ...Option) (Outcome, error) {
+	if isNil(tx) {
+		return 0, errors.New("txidem: ClaimSQL needs a transaction, got nil")
+	}
+	if err := g.ready(); err != nil {
+		return 0, err
+	}
+	return g.join(ctx, dbconn.SQL(tx), id, opts)
+}
+
+// join claims a message in the caller's transaction, and reports that to the observer and the tracer.
+func (g *Guard) join(ctx context.Context, tx dbconn.Querier, id string, opts []Option) (Outcome, error) {
+	o := collect(g.cfg.Observer, opts)
+	mon := newMonitor(&g.cfg, id, o)
+	outcome, err := mon.observe(ctx, func(ctx context.Context) (Outcome, error) {
+		return mon.trace(ctx, StepClaim, func(ctx context.Context) (outcome Outcome, err error) {
+			m, err := g.admit(ctx, id, o)
+			if err == nil {
+				outcome, err = m.join(ctx, tx)
+			}
+			mon.TooOld = m.AnyAge
+			if err != nil {
+				return 0, fault.BeforeHandler(err, false)
+			}
+			return outcome, nil
+		})
+	})
+	if outcome == Claimed {
+		outcome = claimprobe.Outcome(ctx, outcome) // differs only under txidemtest.Break
+	}
+	return outcome, err
+}
+
+// join retries only what leaves the caller's transaction usable.
+func (m *message) join(ctx context.Context, tx dbconn.Querier) (Outcome, error) {
+	if !m.Guarded() {
+		return Unguarded, nil
+	}
+	if err := m.g.table.DetectFormer(ctx, tx); err != nil {
+		return 0, err
+	}
+	for {
+		outcome, err := m.claim(ctx, tx, record.Joined, history{})
+		if outcome == Duplicate {
+			return outcome, m.g.standbys.AwaitJoined(ctx, m.Server, tx)
+		}
+		if !errors.Is(err, fault.ErrClaimAgain) {
+			return outcome, m.FinalError(err)
+		}
+	}
+}
+
+// claim sends one claim through any driver, and returns Claimed or the verdict on the existing record.
+func (m *message) claim(ctx context.Context, q dbconn.Querier, form record.Form, before history) (Outcome, error) {
+	claimed, err := m.g.table.Claim(ctx, q, &m.Message, form)
 	if err != nil {
-		t.rollback(ctx)
-		return false, g.claimError(ctx, expired, m.id, err)
+		return 0, m.claimError(ctx, err)
 	}
-	m.ours = m.ours || claimed
-	return claimed, nil
-}
-
-// beginUnguarded begins the transaction of messages without an id.
-func (g *Guard) beginUnguarded(ctx context.Context, t *transaction) error {
-	t.first.begin(&g.beginning)
-	t.first.queue(g.sql.Mark, nil, g.idle)
-	if _, err := t.open(ctx); err != nil {
-		t.rollback(ctx)
-		return withContext(ctx, "BEGIN", err)
+	if claimed {
+		return Claimed, nil
 	}
-	return nil
-}
-
-// open sends BEGIN and the first statements of the transaction in one round trip, and reports whether the last of them, a
-// claim or Mark, returned a row. After an error the transaction is to be rolled back.
-func (t *transaction) open(ctx context.Context) (claimed bool, err error) {
-	br := t.send(ctx)
-	for range t.first.batch.Len() - 1 {
-		_, failed := br.Exec()
-		err = cmp.Or(err, failed)
+	found, err := m.g.table.Lookup(ctx, q, &m.Message)
+	if err != nil {
+		return 0, err
 	}
-	claimed, failed := t.readClaim(br)
-	return claimed, withReadOnly(t.conn.Conn(), cmp.Or(err, failed, br.Close()))
+	return m.verdict(found, before)
 }
 
-// readClaim reads the result of a claim or Mark, and reports whether it has a row. A second row means synchronous
-// replication.
-func (t *transaction) readClaim(br pgx.BatchResults) (claimed bool, err error) {
-	tag, err := br.Exec()
-	if tag.RowsAffected() > 1 {
-		t.server = sqlgen.AnyServer
+func (m *message) claimError(ctx context.Context, err error) error {
+	if !m.Guarded() {
+		return fault.Wrap(ctx, "BEGIN", err)
 	}
-	return tag.RowsAffected() > 0, err
+	return m.g.claimError(ctx, m.ID, err)
 }
 
-// send sends the first batch of the transaction.
-func (t *transaction) send(ctx context.Context) pgx.BatchResults {
-	br := t.conn.SendBatch(ctx, &t.first.batch)
-	t.tx = br.Tx()
-	return br
-}
-
-// beginningWith makes the batch that begins transactions with these options, to be copied for each.
-func beginningWith(opts pgx.TxOptions) pgx.Batch {
-	opts.CommitQuery = sqlgen.Commit
-	var b pgx.Batch
-	b.BeginTx(opts)
-	return b
-}
-
-// firstBatch is the batch that begins a transaction and claims, with room for what is queued in it.
-type firstBatch struct {
-	batch   pgx.Batch
-	queries [2]pgx.QueuedQuery
-	args    [6]any
-	room    [6]*pgx.QueuedQuery
-}
-
-// begin makes the batch a copy of beginning, but for the query: pgx keeps in one what it has learned about it on the
-// connection it was sent on.
-func (f *firstBatch) begin(beginning *pgx.Batch) {
-	f.batch = *beginning
-	f.queries[0] = pgx.QueuedQuery{SQL: beginning.QueuedQueries[0].SQL}
-	f.batch.QueuedQueries = append(f.room[:0], &f.queries[0])
-}
-
-// clear queues the removal of the message's stale record, if it has one.
-func (f *firstBatch) clear(g *Guard, m *message, wait any) {
-	if args := g.clearing(m, wait); args != nil {
-		f.batch.Queue(g.statements(m).Clear, args...)
+// claimError translates the error of a claim. id is empty for a batch.
+func (g *Guard) claimError(ctx context.Context, id string, err error) error {
+	switch {
+	case errors.Is(err, dbconn.ErrNoResponse):
+		return g.inFlight(id, fault.ErrOutage,
+			"no response to the claim: the table is locked, the server is unavailable, or several deliveries held the id in turn")
+	case pgerr.WaitEnded(err) && ctx.Err() == nil:
+		return g.waitError(id, err)
+	case pgerr.HasText(err, sqlgen.SweptText):
+		return g.inFlight(id, fault.ErrContended, "its record was removed during the claim") // one message, not its whole batch
+	default:
+		return g.table.Explain(ctx, "claim", err)
 	}
 }
 
-// queue queues the claim, or what marks the transaction in its place. own are the arguments behind args.
-func (f *firstBatch) queue(sql string, own []any, args ...any) {
-	if f.batch.QueuedQueries == nil {
-		f.batch.QueuedQueries = f.room[:0]
+// waitError explains a wait for a lock that the server ended.
+func (g *Guard) waitError(id string, err error) error {
+	const inProgress = "another delivery of this message is in progress"
+	onTable := pgerr.OnTable(err) && !g.table.Layout.Sharded // Citus does not report which kind of lock it was
+	switch canceled := pgerr.State(err) == pgerr.QueryCanceled; {
+	case onTable && canceled:
+		return g.inFlight(id, fault.ErrOutage, "the claim was canceled, possibly by a short statement_timeout")
+	case onTable:
+		return g.inFlight(id, fault.ErrOutage, "the table is locked, possibly by a migration")
+	case canceled:
+		return g.inFlight(id, fault.ErrContended, inProgress+", and statement_timeout or a cancel request ended the wait")
+	default:
+		return g.inFlight(id, fault.ErrContended, inProgress)
 	}
-	f.queries[1] = pgx.QueuedQuery{SQL: sql, Arguments: append(append(f.args[:0], args...), own...)}
-	f.batch.QueuedQueries = append(f.batch.QueuedQueries, &f.queries[1])
 }
-
-// roomyBatch is a batch with room for a few statements.
-type roomyBatch struct {
-	batch pgx.Batch
-	room  [6]*pgx.QueuedQuery
-}
-
-// empty returns the batch. It is called once.
-func (r *roomyBatch) empty() *pgx.Batch {
-	r.batch.QueuedQueries = r.room[:0]
-	return &r.batch
-}
-
-// newBatch makes a batch that has room for a few statements, in one allocation.
-func newBatch() *pgx.Batch { return new(roomyBatch).empty() }
-
-// claimLimit is the client's own bound of a claim, on the socket. A context with a deadline would do the same.
-type claimLimit struct {
-	conn *pgxpool.Conn
-	end  time.Time
-}
-
-func limitClaim(conn *pgxpool.Conn, d time.Duration) claimLimit {
-	l := claimLimit{conn: conn, end: time.Now().Add(d)}
-	_ = conn.Conn().PgConn().Conn().SetDeadline(l.end) // fails on a closed socket, which the claim will meet
-	return l
-}
-
-// lift ends the bound, and reports whether it has closed the connection.
-func (l claimLimit) lift() (expired bool) {
-	c := l.conn.Conn().PgConn()
-	_ = c.Conn().SetDeadline(time.Time{})
-	return c.IsClosed() && !time.Now().Before(l.end)
-}
-
-// claimTime is how long a claim may take, as seen by the client.
-func (g *Guard) claimTime() time.Duration { return g.cfg.InFlightWait + claimGrace }

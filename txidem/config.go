@@ -2,101 +2,100 @@ package txidem
 
 import (
 	"cmp"
+	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/txidem/txidem-go/internal/msgid"
 	"github.com/txidem/txidem-go/internal/sqlgen"
 	"github.com/txidem/txidem-go/internal/sqltext"
 )
 
-// DefaultInFlightWait is the wait for a copy in flight when [Config.InFlightWait] is zero. It leaves most of the 30
-// seconds that brokers commonly give a consumer to ack (SQS and NATS JetStream default to 30 s) to the handler.
-const DefaultInFlightWait = 5 * time.Second
+// The defaults of [Config]. Together they fit the 30-second ack deadline of SQS and NATS JetStream.
+const (
+	DefaultInFlightWait = 5 * time.Second
+	DefaultMaxAttempts  = 5
+	DefaultMaxTime      = 10 * time.Second
+)
 
-// DefaultIdleLimit is how long a transaction may be idle when [Config.IdleLimit] is zero.
+// DefaultIdleLimit is the default of [Config.IdleLimit].
 const DefaultIdleLimit = 5 * time.Minute
 
-// Config says who processes messages and how. Only Consumer is required.
+// maxConsumerBytes keeps the largest key, with MaxID, far below the limit of an index entry.
+const maxConsumerBytes = 255
+
+// Config configures a [Guard]. Only Consumer is required. See docs/configuration.md.
 type Config struct {
-	// Consumer is the logical role that processes the messages, such as "ledger" or "email". Records are keyed by message
-	// id and consumer: two roles both get a message, all instances of one role share it. Stored verbatim; 1 to 255 bytes of
-	// UTF-8 without NUL. Renaming it makes every message new. Required.
+	// Consumer names the logical consumer, such as "ledger" or "email". Records are keyed by message id and consumer, so all
+	// instances of one consumer process a message once between them. Renaming it makes every message new. It is stored
+	// verbatim, and must be 1 to 255 bytes of UTF-8 without NUL. Required.
 	Consumer string
 
-	// Schema is the schema of the record table, at most 63 bytes: the one that package migrations was given. search_path is
-	// not used. Default "public".
+	// Schema is the schema of the record table, at most 63 bytes. search_path is not used. Default "public".
 	Schema string
 
-	// Table is the name of the record table, at most 52 bytes. Package migrations creates it. Default "txidem_messages".
+	// Table is the name of the record table, at most 52 bytes. Default "txidem_messages".
 	Table string
 
-	// InFlightWait is how long a claim waits for another copy of the same message that is being processed right now. A short
-	// wait frees the worker for other messages and leaves the copy to the broker; a long one saves redeliveries. Past it the
-	// delivery fails with ErrInFlight and the broker sends the message again. When copies take over from each other, or the
-	// table itself is locked, the end comes up to one second later; see "Pipelines" and "Batches" in the package's
-	// documentation for theirs. Positive, rounded up to a millisecond, and under 25 days, which is the longest that
-	// PostgreSQL takes; it cannot be off. Default 5 s ([DefaultInFlightWait]).
+	// InFlightWait is how long a claim waits for a concurrent delivery of the same message before it fails with [ErrInFlight].
+	// A short wait frees the worker sooner, and a long one saves redeliveries. The wait can be one second longer if the table
+	// is locked or several deliveries claim in turn. It is rounded up to a millisecond, must be under 25 days, and cannot be
+	// disabled. Default 5 s ([DefaultInFlightWait]).
 	InFlightWait time.Duration
 
-	// RequireID refuses messages with an empty id by ErrInvalidID. For consumers whose producers all set one: a missing id
-	// is then a bug to be seen, not a message to be run without protection. Default false: such a message runs, Unguarded.
+	// RequireID rejects a message with an empty id with [ErrInvalidID]. Set it if every producer sets an id. Default false:
+	// such a message runs without deduplication, and its outcome is [Unguarded].
 	RequireID bool
 
-	// TxOptions are for the handler's transaction: its isolation level, or a BeginQuery. Refused are a read-only AccessMode,
-	// a CommitQuery, and a BeginQuery that does not begin with BEGIN or START, or has a semicolon in it. Default: what the
-	// session has, READ COMMITTED unless the server was told otherwise.
+	// TxOptions configure the handler's transaction, such as its isolation level. A read-only AccessMode and a CommitQuery are
+	// rejected. A BeginQuery must be one statement that starts with BEGIN or START. Default: the session's settings.
 	TxOptions pgx.TxOptions
 
-	// IdleLimit is how long the handler may leave its transaction without a statement before the server ends it
-	// (idle_in_transaction_session_timeout). It frees the message, and the locks, of a worker that froze or was cut off from
-	// the network; without it they are held until the TCP connection is given up, which can take hours. A stricter
-	// setting of the session stays in force. A handler that is alive and needs longer between two statements fails, with an
-	// error that names the limit: raise it for that. Positive, rounded up to a millisecond, and under 25 days; it cannot be
-	// off. Default 5 minutes ([DefaultIdleLimit]).
+	// IdleLimit is the idle_in_transaction_session_timeout of the handler's transaction. It frees the message and the locks of
+	// a frozen or disconnected worker, which TCP can take hours to notice. Raise it if a handler can pause for longer between
+	// two statements. A stricter setting of the session still applies. It is rounded up to a millisecond, must be under 25
+	// days, and cannot be disabled. Default 5 minutes ([DefaultIdleLimit]).
 	IdleLimit time.Duration
 
-	// Retry bounds the retries inside one delivery. Default: see [RetryPolicy].
+	// Retry limits the retries within one delivery. Default: see [RetryPolicy].
 	Retry RetryPolicy
 
-	// Retention is how long a record makes a duplicate, by the server's clock and from the claim that processed the message.
-	// After that it has expired: a message delivered again is processed again, whether or not [Guard.Sweep] has removed the
-	// record by then. It has to outlast the last redelivery that the broker can make, see [RetentionFloor]. A longer one,
-	// set later, brings nothing back that was removed under the shorter one; with version 4 of package migrations, such
-	// a message is rejected with ErrTooOld if its time is known. Rounded up to a second. Default 0: for ever.
+	// Retention is how long redeliveries of a message are skipped, counted from its claim by the server's clock. It must
+	// outlast the last possible redelivery; see [RetentionFloor] and docs/retention.md. An older record has expired, whether
+	// or not [Guard.Sweep] has deleted it. Raising Retention does not restore deleted records, but with schema version 4 their
+	// messages are rejected with [ErrTooOld] if their time is known. It is rounded up to a second. Default 0: forever.
 	Retention time.Duration
 
-	// Floor is what Retention has to outlast: a shorter one is refused, with the sum written out. Without a Retention it has
-	// no effect. Default: the time that a delivery itself can take; see "Time" in the package's documentation.
+	// Floor is the minimum for a nonzero Retention, which [New] enforces. Default: the time that one delivery can take.
 	Floor RetentionFloor
 
-	// Layout is what the table looks like: as package migrations was told to make it. Default [LayoutPlain].
+	// Layout is the kind of table that the migrations created. Default [LayoutPlain].
 	Layout Layout
 
-	// Former is another table, in the same schema, from which this one takes over: with [LayoutPartitioned] the plain one,
-	// with [LayoutPlain] that of BabelQueue's Go or PHP store. A record in either makes a duplicate, and each new one is made
-	// in both, so that instances that know of the move work alongside others that do not. Not together with RunTooOld or
-	// leases. See [Guard.Move]. Default: none.
+	// Former names a table in the same schema that Table is replacing: a plain table for [LayoutPartitioned], or the table of
+	// BabelQueue's Go or PHP store for [LayoutPlain]. Claims check and write both tables, so instances with and without Former
+	// can run side by side. It cannot be combined with RunTooOld or leases. See [Guard.Move]. Default: none.
 	Former string
 
-	// MessageTime returns when a message was made, where its id says so: [TimeOfUUIDv7] and [TimeOfULID] are for that.
-	// Others give the time by [TimeOf] or [WithMessageTime]; Seen, Remember and Forget know it from here only. With the
-	// time, and a Retention, the promise has no end: a message that is older than Retention, by the server's clock, and has
-	// no record is refused with ErrTooOld, since its record may have expired. One from more than five minutes ahead is
-	// refused with ErrFromFuture. A message whose time is not known is processed again when its record has expired. Default
-	// nil: no id has a time.
+	// MessageTime returns the creation time that a message id contains, as [TimeOfUUIDv7] and [TimeOfULID] do. [TimeOf] and
+	// [WithMessageTime] take precedence, but Seen, Remember, Forget and Move have only this function.
+	//
+	// A known time extends the guarantee beyond Retention: an older message without a record is rejected with [ErrTooOld]
+	// instead of running again. One more than five minutes ahead is rejected with [ErrFromFuture]. Default nil.
 	MessageTime func(id string) (made time.Time, known bool)
 
-	// RunTooOld has a message that is older than Retention processed instead of refused: for effects whose loss is worse
-	// than their repetition. The observer is told by [DeliveryEvent.TooOld]. Default false.
+	// RunTooOld processes a message that would be rejected with [ErrTooOld], and sets [DeliveryEvent.TooOld]. Use it if losing
+	// an effect is worse than repeating it. Default false.
 	RunTooOld bool
 
-	// Observer is told what became of every message; see [SlogObserver] for one that logs. Default none.
+	// Observer receives the outcome of every delivery. [SlogObserver] logs them. Default none.
 	Observer Observer
 
-	// Tracer is told of each step of a delivery, for traces; contrib/otel has one for OpenTelemetry. Default none.
+	// Tracer receives each step of a delivery. Package contrib/otel has one for OpenTelemetry. Default none.
 	Tracer Tracer
 
 	// AcceptFindings lists findings that [Guard.Check] does not report, by [CheckError.Name]. Use it for a setting that is
@@ -105,145 +104,81 @@ type Config struct {
 	AcceptFindings []string
 }
 
-// resolve fills in the defaults.
-func (c Config) resolve() Config {
-	if c.Schema == "" {
-		c.Schema = sqlgen.DefaultSchema
-	}
-	if c.Table == "" && c.Layout == LayoutBabelQueue {
-		c.Table = sqlgen.DefaultBabelQueueTable
-	}
-	if c.Table == "" {
-		c.Table = sqlgen.DefaultTable
-	}
-	if c.InFlightWait == 0 {
-		c.InFlightWait = DefaultInFlightWait
-	}
-	if c.IdleLimit == 0 {
-		c.IdleLimit = DefaultIdleLimit
-	}
-	c.Retry = c.Retry.resolve()
+// RetryPolicy limits the retries within one delivery, or within each part of a batch. The handler runs again, in a new
+// transaction, after:
+//
+//   - a serialization failure or deadlock (SQLSTATE 40001, 40P01) in COMMIT or in the chain of the handler's error;
+//   - a lost connection or a write to a standby, if nothing was committed;
+//   - a prepared statement that became invalid (26000, 0A000), at most twice.
+//
+// The handler's other errors are returned immediately. Pauses are random, with a limit that doubles from 20 ms to 1 s, or to
+// 250 ms while the server is unavailable.
+type RetryPolicy struct {
+	// MaxAttempts is how many times the handler may run. Failures before the handler, such as a dead pooled connection, do not
+	// count. Use 1 for a handler that must not run twice in one delivery. Default 5 ([DefaultMaxAttempts]).
+	MaxAttempts int
+
+	// MaxTime is how long after the start of a delivery a new attempt may begin. It lets a delivery outlast a database restart
+	// or failover. It limits neither the last attempt nor the resolution of an unknown COMMIT, which can take InFlightWait plus
+	// five seconds. Default 10 s ([DefaultMaxTime]).
+	MaxTime time.Duration
+}
+
+func (c Config) withDefaults() Config {
+	c.Schema = cmp.Or(c.Schema, sqlgen.DefaultSchema)
+	c.Table = cmp.Or(c.Table, c.Layout.descriptor().DefaultTable)
+	c.InFlightWait = cmp.Or(c.InFlightWait, DefaultInFlightWait)
+	c.IdleLimit = cmp.Or(c.IdleLimit, DefaultIdleLimit)
+	c.Retry.MaxAttempts = cmp.Or(c.Retry.MaxAttempts, DefaultMaxAttempts)
+	c.Retry.MaxTime = cmp.Or(c.Retry.MaxTime, DefaultMaxTime)
 	c.AcceptFindings = slices.Clone(c.AcceptFindings)
 	return c
 }
 
-// beginQuery is what begins a transaction with these options.
-func beginQuery(o pgx.TxOptions) string {
-	if o.BeginQuery != "" {
-		return o.BeginQuery
-	}
-	level := ""
-	if o.IsoLevel != "" {
-		level = "isolation level " + string(o.IsoLevel)
-	}
-	return sqlgen.Begin(level, string(o.AccessMode), string(o.DeferrableMode))
-}
-
-// validate returns the first thing that is wrong, as a *ConfigError.
+// validate returns the first problem as a *ConfigError.
 func (c Config) validate() error {
 	return cmp.Or(
-		refusal("Consumer", keyProblem(c.Consumer, maxConsumerBytes)),
-		refusal("Schema", textOf(sqlgen.CheckSchema(c.Schema))),
-		refusal("Table", textOf(sqlgen.CheckTable(c.Table))),
-		refusal("InFlightWait", textOf(sqlgen.CheckTimeout(c.InFlightWait))),
-		refusal("IdleLimit", textOf(sqlgen.CheckTimeout(c.IdleLimit))),
-		refusal("TxOptions", txOptionsProblem(c.TxOptions)),
-		refusal("AcceptFindings", acceptanceProblem(c.AcceptFindings)),
-		c.Retry.validate(), c.validateLayout(), c.validateRetention(),
+		fieldError("Consumer", msgid.Validate(c.Consumer, maxConsumerBytes)),
+		fieldError("Schema", sqlgen.CheckSchema(c.Schema)),
+		fieldError("Table", sqlgen.CheckTable(c.Table)),
+		fieldError("InFlightWait", sqlgen.CheckTimeout(c.InFlightWait)),
+		fieldError("IdleLimit", sqlgen.CheckTimeout(c.IdleLimit)),
+		fieldError("TxOptions", validateTxOptions(c.TxOptions)),
+		fieldError("AcceptFindings", validateFindings(c.AcceptFindings)),
+		fieldError("Retry.MaxAttempts", notNegative(c.Retry.MaxAttempts)),
+		fieldError("Retry.MaxTime", notNegative(c.Retry.MaxTime)),
+		fieldError("Layout", c.Layout.validate()),
+		fieldError("Former", c.validateFormer()),
+		c.validateRetention(),
 	)
 }
 
-// refusal makes a *ConfigError of what is wrong with a field, and nil of nothing.
-func refusal(field, problem string) error {
-	if problem == "" {
+// fieldError turns a field's problem into a *ConfigError. It returns nil for nil.
+func fieldError(field string, problem error) error {
+	if problem == nil {
 		return nil
 	}
-	return &ConfigError{Field: field, Problem: problem}
+	return &ConfigError{Field: field, Problem: problem.Error()}
 }
 
-func textOf(err error) string {
-	if err == nil {
-		return ""
+func notNegative[N int | time.Duration](n N) error {
+	if n < 0 {
+		return fmt.Errorf("is %v: it must be positive", n)
 	}
-	return err.Error()
+	return nil
 }
 
-func txOptionsProblem(o pgx.TxOptions) string {
-	word := sqltext.FirstWord(o.BeginQuery)
-	switch {
+func validateTxOptions(o pgx.TxOptions) error {
+	switch word := sqltext.FirstWord(o.BeginQuery); {
 	case o.AccessMode == pgx.ReadOnly:
-		return "has AccessMode read only: the claim is a write"
+		return errors.New("has AccessMode read only: the claim is a write")
 	case o.BeginQuery != "" && word != "BEGIN" && word != "START":
-		return "has a BeginQuery that does not begin with BEGIN or START TRANSACTION: the claim would be committed by itself"
+		return errors.New("has a BeginQuery that does not start with BEGIN or START TRANSACTION: the claim would commit on its own")
 	case strings.Contains(o.BeginQuery, ";"):
-		return "has a BeginQuery of several statements: leave the others to the handler"
+		return errors.New("has a BeginQuery of several statements: run the others in the handler")
 	case o.CommitQuery != "":
-		return "has a CommitQuery: the end of the transaction is txidem's"
+		return errors.New("has a CommitQuery: remove it, because txidem sends COMMIT itself")
 	default:
-		return ""
+		return nil
 	}
-}
-
-// Option is an option for the deliveries of one message each. Every Option is a [BatchOption] too.
-type Option interface {
-	BatchOption
-	apply(o *options)
-}
-
-// BatchOption is an option of [Guard.ProcessBatch] and [WrapBatch].
-type BatchOption interface {
-	applyToBatch(o *options)
-}
-
-type options struct {
-	facts
-	observer   Observer
-	savepoints bool
-	codec      ResultCodec
-	fallback   func(result []byte) bool
-}
-
-type option func(*options)
-
-func (f option) apply(o *options)        { f(o) }
-func (f option) applyToBatch(o *options) { f(o) }
-
-type batchOption func(*options)
-
-func (f batchOption) applyToBatch(o *options) { f(o) }
-
-// WithObserver sets the observer in place of [Config.Observer]. It is the way to observe [WrapSeen] over a Store that has
-// no Config, and to tell the deliveries of one handler from those of the others that share a Guard.
-func WithObserver(obs Observer) Option { return option(func(o *options) { o.observer = obs }) }
-
-// WithSavepoints has the messages of a batch that fail found with a savepoint for each message, in one transaction, instead
-// of trying halves of the batch in transactions of their own. It is for batches in which several messages fail, and
-// handlers that work message by message anyway: h is called with one message at a time then, and each costs two round trips
-// more. The first attempt is for the whole batch all the same. What a savepoint cannot tell apart, a COMMIT that is refused
-// or a message that loses the transaction, is looked for in halves after that. The role needs DELETE on the table.
-func WithSavepoints() BatchOption { return batchOption(func(o *options) { o.savepoints = true }) }
-
-// collect applies the options to what the Config says. nil options are passed over.
-func collect(observer Observer, opts []Option) options {
-	if len(opts) == 0 {
-		return options{observer: observer} // which takes no allocation
-	}
-	o := options{observer: observer}
-	for _, opt := range opts {
-		if opt != nil {
-			opt.apply(&o)
-		}
-	}
-	return o
-}
-
-// collectBatch is collect for a batch.
-func collectBatch(observer Observer, opts []BatchOption) options {
-	o := options{observer: observer}
-	for _, opt := range opts {
-		if opt != nil {
-			opt.applyToBatch(&o)
-		}
-	}
-	return o
 }

@@ -5,255 +5,240 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
-	"github.com/jackc/pgx/v5/pgxpool"
-
+	"github.com/txidem/txidem-go/internal/dbconn"
+	"github.com/txidem/txidem-go/internal/fault"
+	"github.com/txidem/txidem-go/internal/handlerctx"
 	"github.com/txidem/txidem-go/internal/handlertx"
 	"github.com/txidem/txidem-go/internal/pgerr"
+	"github.com/txidem/txidem-go/internal/poolwatch"
+	"github.com/txidem/txidem-go/internal/retry"
 )
 
-// mode is what a delivery carries through its attempts, and how: a single message, a pipeline, or a part of a batch.
+// resolveGrace is the time to get a connection when resolving an unknown COMMIT. It is added to InFlightWait.
+const resolveGrace = 5 * time.Second
+
+// mode is one way to make an attempt: single, replay, pipeline, sqlMode or batchPart.
 type mode interface {
-	// attempt makes one attempt. What it leaves behind is gone, or committed, when it returns.
-	attempt(ctx context.Context, r *run) attemptResult
+	// attempt makes one attempt. When it returns, its transaction has ended and its connection is released.
+	attempt(ctx context.Context, d *delivery) attemptResult
 
-	// guarded reports whether there is a claim, which can be asked for when the outcome of COMMIT is unknown.
-	guarded() bool
+	// claimedIDs returns the ids that are claimed while the handler runs, in ascending order.
+	claimedIDs() []string
 
-	// claimed returns the id that is claimed while the handler runs, or those of a batch, in ascending order.
-	claimed() (id string, ids []string)
-
-	// committed notes the server whose standbys still have to confirm the attempt's transaction.
-	committed(server serverID)
+	// committed receives the server whose standbys still have to confirm the transaction.
+	committed(server dbconn.ServerID)
 }
 
-// run is one delivery on its way through its attempts.
-type run struct {
-	g          *Guard
-	mode       mode
-	event      delivery
-	budget     budget
-	tx         transaction // of the attempt
-	held       held        // the same
-	handlerRan bool
-	doubtful   bool // the handler may have ended a transaction unseen, and committed by itself
-
-	// unknown is set from a COMMIT whose outcome is not known until it is resolved. Then attempts run under resolving
-	// instead of the caller's context: the question has to be answered whatever became of the caller.
-	unknown   *commitUnknownError
-	resolving context.Context      //nolint:containedctx // lives and ends with deliver
-	found     func(Outcome, error) // ends the search
-}
-
-// attemptResult is what came of one attempt, and how the delivery goes on.
-type attemptResult struct {
-	outcome  Outcome
-	err      error
-	decision decision
-}
-
-// deliver makes attempts until one result stands or the budget is spent.
-func (r *run) deliver(ctx context.Context) attemptResult {
-	r.budget = r.g.newBudget()
-	defer r.resolved(0, errUnfinished) // for a panic
-	for {
-		res := r.mode.attempt(ctx, r)
-		if res.decision == resolve {
-			r.resolve(ctx, res.err)
-		}
-		if !r.again(ctx, res.decision) {
-			if res.err != nil && r.unknown != nil {
-				res.decision = finalUnknown
-			}
-			r.resolved(Processed, res.err)
-			return res
-		}
-	}
-}
-
-// again decides whether there is another attempt, and pauses before it.
-func (r *run) again(ctx context.Context, d decision) bool {
-	if r.unknown != nil && !d.stands() {
-		return sleep(r.resolving, r.budget.pause(d))
-	}
-	return r.budget.allows(ctx, d, r.event.Attempts)
-}
-
-// resolve has the attempts that follow find out what became of a COMMIT: they claim again. That goes on when the caller's
-// context has ended, and leaves room for a connection to be had and for a claim to wait.
-func (r *run) resolve(ctx context.Context, err error) {
-	_ = errors.As(err, &r.unknown)
-	ctx, search := r.event.begin(ctx, StepResolve, nil)
-	resolving, release := context.WithTimeout(context.WithoutCancel(ctx), r.g.cfg.InFlightWait+resolveLimit)
-	r.resolving, r.found = resolving, func(outcome Outcome, err error) {
-		release()
-		search.end(outcome, err)
-	}
-}
-
-// resolved ends the search, if there is one.
-func (r *run) resolved(outcome Outcome, err error) {
-	if r.found != nil {
-		r.found(outcome, err)
-	}
-	r.unknown, r.resolving, r.found = nil, nil, nil
-}
-
-// opening is the context for all that comes before the handler.
-func (r *run) opening(ctx context.Context) context.Context {
-	if r.unknown != nil {
-		return r.resolving
-	}
-	return ctx
-}
-
-// history says what the attempts so far can have left behind.
-func (r *run) history() history { return history{commitSent: r.unknown != nil, doubtful: r.doubtful} }
-
-// work is what is done in one transaction.
-type work interface {
-	// open begins the transaction and claims in it, where there is something to claim. Without an error the transaction is
-	// open, and handle is to be called in it, or the outcome stands.
-	open(ctx context.Context, t *transaction, before history) (opened bool, outcome Outcome, err error)
+// txMode is what a mode does within delivery.transact.
+type txMode interface {
+	// begin begins the transaction and claims. It returns Claimed if the handler is to run, even for an unguarded message.
+	begin(ctx context.Context, tx *dbconn.Tx, before history) (Outcome, error)
 
 	// handle calls the handler.
 	handle(ctx context.Context, tx *handlertx.Tx) error
 }
 
-// transact makes an attempt of one transaction: BEGIN and claim, the handler, COMMIT. Its connection is back in the pool
-// when it returns, so that the next attempt can have it, or the place of it.
-func (r *run) transact(ctx context.Context, w work) attemptResult {
-	opening, claim := r.event.begin(r.opening(ctx), StepClaim, &r.event.Claim)
-	defer claim.unfinished()
-	conn, err := r.g.acquire(opening)
-	if err != nil {
-		claim.end(0, err)
-		return r.notOpened(opening, err, false)
-	}
-	defer conn.Release()
+// attemptResult is the result of an attempt, and how the delivery continues.
+type attemptResult struct {
+	outcome  Outcome
+	err      error
+	decision retry.Decision
+}
 
-	r.tx = transaction{conn: conn}
-	defer r.tx.rollback(ctx) // for a panic; does nothing after commit
-	opened, outcome, err := w.open(opening, &r.tx, r.history())
-	claim.end(outcome, err)
-	switch {
-	case err != nil:
-		return r.notClaimed(opening, err)
-	case !opened:
-		return attemptResult{outcome: outcome}
-	}
-	if res := r.rolledBack(ctx); res.err != nil {
+func failed(ctx context.Context, f retry.Failure) attemptResult {
+	f.CtxErr = ctx.Err()
+	decision, err := retry.Decide(f)
+	return attemptResult{err: err, decision: decision}
+}
+
+// delivery takes a message, or a part of a batch, through its attempts.
+type delivery struct {
+	g         *Guard
+	mode      mode
+	mon       *monitor
+	budget    retry.Budget
+	doubtful  bool        // see history
+	resolving *resolution // nil unless the outcome of a COMMIT is unknown
+}
+
+// resolution determines the outcome of a COMMIT by claiming again. The claim waits for the old transaction: a record then
+// proves that it committed, and a successful claim that it did not.
+type resolution struct {
+	unknown *fault.CommitUnknownError
+	ctx     context.Context // outlives the caller's
+	cancel  context.CancelFunc
+	span    *span
+}
+
+// run makes attempts until a result is final or the budget is spent.
+func (d *delivery) run(ctx context.Context) attemptResult {
+	d.budget = retry.Policy(d.g.cfg.Retry).Start()
+	defer d.endResolving(0, errPanicked)
+	for {
+		res := d.mode.attempt(ctx, d)
+		if res.decision == retry.Resolve {
+			d.startResolving(ctx, res.err)
+		}
+		if d.awaitRetry(ctx, res.decision) {
+			continue
+		}
+		if res.err != nil && d.resolving != nil {
+			res.decision = retry.StopUnknown
+		}
+		d.endResolving(Processed, res.err)
 		return res
 	}
-	return r.underClaim(ctx, &r.tx, w)
 }
 
-// acquire takes a connection from the pool.
-func (g *Guard) acquire(ctx context.Context) (*pgxpool.Conn, error) {
-	conn, err := g.db.Acquire(ctx)
-	if err != nil {
-		return nil, g.whileHeld(ctx, noConnection(ctx, err))
+// awaitRetry pauses before the next attempt, and returns false if there is none.
+func (d *delivery) awaitRetry(ctx context.Context, decision retry.Decision) bool {
+	if d.resolving != nil && !decision.Final() {
+		return retry.Sleep(d.resolving.ctx, d.budget.Pause(decision))
 	}
-	return g.withFormer(ctx, conn)
+	return d.budget.Wait(ctx, decision, d.mon.Attempts)
 }
 
-// notOpened judges a failure before the handler ran.
-func (r *run) notOpened(ctx context.Context, err error, closed bool) attemptResult {
-	d, err := decide(failure{phase: phaseOpen, err: err, ctxErr: ctx.Err(), closed: closed})
-	if r.unknown != nil {
-		err = fmt.Errorf("%w: asking for it failed: %w", r.unknown, err)
+func (d *delivery) startResolving(ctx context.Context, err error) {
+	r := &resolution{}
+	_ = errors.As(err, &r.unknown)
+	ctx, r.span = d.mon.start(ctx, StepResolve)
+	r.ctx, r.cancel = context.WithTimeout(context.WithoutCancel(ctx), d.g.cfg.InFlightWait+resolveGrace)
+	d.resolving = r
+}
+
+func (d *delivery) endResolving(outcome Outcome, err error) {
+	if r := d.resolving; r != nil {
+		d.resolving = nil
+		r.cancel()
+		r.span.end(outcome, err)
 	}
-	return attemptResult{err: err, decision: d}
 }
 
-// notClaimed is notOpened for a failure on the attempt's connection.
-func (r *run) notClaimed(ctx context.Context, err error) attemptResult {
-	closed := r.tx.conn.Conn().IsClosed()
-	return r.notOpened(ctx, r.tx.discardIfReadOnly(ctx, err), closed)
-}
-
-// rolledBack is called with a new claim in hand. When a COMMIT was unknown, that claim proves that it did not take place,
-// since the key would be taken. Its result has no error when the handler is to run.
-func (r *run) rolledBack(ctx context.Context) attemptResult {
-	if r.unknown == nil {
-		return attemptResult{}
+// claimContext returns the context for the steps before the handler.
+func (d *delivery) claimContext(ctx context.Context) context.Context {
+	if d.resolving != nil {
+		return d.resolving.ctx
 	}
-	cause := r.unknown.cause
-	r.resolved(Claimed, nil)
-	d, err := decide(failure{phase: phaseRolledBack, err: cause, ctxErr: ctx.Err()})
-	if d == rerun && r.budget.left(r.event.Attempts) {
-		return attemptResult{}
-	}
-	return attemptResult{err: err, decision: d}
+	return ctx
 }
 
-// underClaim runs the handler and ends the transaction.
-func (r *run) underClaim(ctx context.Context, t *transaction, w work) attemptResult {
-	tx, holding := r.hand(ctx, t)
-	r.handlerRan = true
-	defer tx.Revoke()
-	err := r.event.call(holding, func() error {
-		r.g.handlers.Enter(&r.g.pool)
-		defer r.g.handlers.Leave()
-		return w.handle(holding, tx)
+func (d *delivery) history() history {
+	return history{commitSent: d.resolving != nil, doubtful: d.doubtful}
+}
+
+// transact makes an attempt in a pgx transaction: BEGIN with the claim, the handler, and COMMIT.
+func (d *delivery) transact(ctx context.Context, m txMode) attemptResult {
+	return d.withTx(ctx, func(claimCtx context.Context, claim *span, tx *dbconn.Tx) attemptResult {
+		outcome, err := m.begin(claimCtx, tx, d.history())
+		claim.endClaim(outcome, err)
+		switch {
+		case err != nil:
+			return d.claimFailedIn(claimCtx, tx, err)
+		case outcome != Claimed:
+			return attemptResult{outcome: outcome}
+		}
+		if res := d.afterClaim(ctx); res.err != nil {
+			return res
+		}
+		return d.handleAndCommit(ctx, tx, m)
 	})
-	use := tx.Revoke()
-	t.doubtful = use.Doubtful
-	r.doubtful = r.doubtful || use.Doubtful
-	if err == nil {
-		use.Misuse = cmp.Or(use.Misuse, use.Rollback)
-	}
-	if err != nil || use.Misuse != nil {
-		return r.handlerFailed(ctx, withMisuse(err, use.Misuse), use, t.conn.Conn().IsClosed())
-	}
-	return r.commit(ctx, t.commit, use)
 }
 
-// hand makes what the handler gets. What it had in an earlier attempt stays revoked, whoever has kept it.
-func (r *run) hand(ctx context.Context, t *transaction) (*handlertx.Tx, *held) {
-	return handlertx.New(t.conn.Conn(), t.tx), r.hold(ctx)
-}
-
-// hold makes the context that the handler gets.
-func (r *run) hold(ctx context.Context) *held {
-	h := &r.held
-	if h.Context != nil {
-		h = &held{}
-	}
-	h.Context, h.g = ctx, r.g
-	h.id, h.ids = r.mode.claimed()
-	return h
-}
-
-// withMisuse keeps the handler's error first in the chain, and as it is when it says all there is to say.
-func withMisuse(err, misuse error) error {
-	switch {
-	case misuse == nil, errors.Is(err, misuse):
-		return err
-	case err == nil:
-		return misuse
-	default:
-		return fmt.Errorf("%w: %w", err, misuse)
-	}
-}
-
-// handlerFailed judges a handler that failed. Its own errors stand; what befell its transaction is tried again.
-func (r *run) handlerFailed(ctx context.Context, err error, use handlertx.Use, closed bool) attemptResult {
-	if r.tx.conn != nil && pgerr.State(err) == pgerr.ReadOnly { // without an id, the first write is the handler's
-		err = r.tx.discardIfReadOnly(ctx, err)
-	}
-	d, err := decide(failure{phase: phaseHandler, err: err, use: use, ctxErr: ctx.Err(), closed: closed})
-	return attemptResult{err: err, decision: d}
-}
-
-// afterCommit judges the end of the transaction.
-func (r *run) afterCommit(ctx context.Context, err error, use handlertx.Use) attemptResult {
+// withTx starts the claim step and lends a connection to attempt. It rolls back whatever attempt leaves open.
+func (d *delivery) withTx(ctx context.Context, attempt func(context.Context, *span, *dbconn.Tx) attemptResult) attemptResult {
+	claimCtx, claim := d.mon.start(d.claimContext(ctx), StepClaim)
+	defer claim.end(0, errPanicked)
+	conn, err := d.g.table.Pool.Acquire(claimCtx)
 	if err != nil {
-		d, err := decide(failure{phase: phaseCommit, err: err, use: use, ctxErr: ctx.Err(), guarded: r.mode.guarded()})
-		return attemptResult{err: err, decision: d}
+		claim.end(0, err)
+		return d.claimFailed(claimCtx, err, false)
 	}
-	r.mode.committed(r.tx.server)
-	if r.mode.guarded() {
+	defer conn.Release()
+	tx := &dbconn.Tx{Conn: conn}
+	defer tx.Rollback(ctx)
+	return attempt(claimCtx, claim, tx)
+}
+
+// claimFailed classifies a failure before the handler.
+func (d *delivery) claimFailed(ctx context.Context, err error, connClosed bool) attemptResult {
+	res := failed(ctx, retry.Failure{Phase: retry.PhaseClaim, Err: err, ConnClosed: connClosed})
+	if d.resolving != nil {
+		res.err = fmt.Errorf("%w: it could not be determined: %w", d.resolving.unknown, res.err)
+	}
+	return res
+}
+
+func (d *delivery) claimFailedIn(ctx context.Context, tx *dbconn.Tx, err error) attemptResult {
+	closed := tx.ConnClosed() // before it is discarded
+	return d.claimFailed(ctx, tx.DiscardIfReadOnly(ctx, err), closed)
+}
+
+// afterClaim ends a resolution, since the claim proves that the unknown COMMIT failed. Its result has an error if the handler
+// must not run again.
+func (d *delivery) afterClaim(ctx context.Context) attemptResult {
+	if d.resolving == nil {
+		return attemptResult{}
+	}
+	cause := d.resolving.unknown.Cause
+	d.endResolving(Claimed, nil)
+	res := failed(ctx, retry.Failure{Phase: retry.PhaseRolledBack, Err: cause})
+	if res.decision == retry.Rerun && d.budget.CanRerun(d.mon.Attempts) {
+		return attemptResult{}
+	}
+	return res
+}
+
+func (d *delivery) handleAndCommit(ctx context.Context, tx *dbconn.Tx, m txMode) attemptResult {
+	restricted := tx.ForHandler()
+	defer restricted.Revoke() // for a panic
+	err := d.callInTx(ctx, &d.g.poolStats, func(ctx context.Context) error { return m.handle(ctx, restricted) })
+	use := restricted.Revoke()
+	tx.Doubtful, d.doubtful = use.Doubtful, d.doubtful || use.Doubtful
+	switch {
+	case err == nil:
+		use.Misuse = cmp.Or(use.Misuse, use.Rollback)
+		err = use.Misuse
+	case use.Misuse != nil && !errors.Is(err, use.Misuse):
+		err = fmt.Errorf("%w: %w", err, use.Misuse)
+	}
+	if err != nil {
+		return handlerFailed(ctx, tx, err, use)
+	}
+	err = d.mon.traceErr(ctx, StepCommit, tx.Commit)
+	return d.afterCommit(ctx, err, use, tx.Server)
+}
+
+// call calls the handler with a context that records the claimed messages.
+func (d *delivery) call(ctx context.Context, handler func(context.Context) error) error {
+	holding := handlerctx.Holding{Scope: &d.g.scope, IDs: d.mode.claimedIDs(), Conn: true}
+	return d.mon.callHandler(ctx, func(ctx context.Context) error { return holding.Call(ctx, handler) })
+}
+
+// callInTx is call for a handler that holds a connection of pool. Package poolwatch finds it in stack traces by its name.
+func (d *delivery) callInTx(ctx context.Context, pool poolwatch.Pool, handler func(context.Context) error) error {
+	d.g.handlers.Enter(pool)
+	defer d.g.handlers.Leave()
+	return d.call(ctx, handler)
+}
+
+func handlerFailed(ctx context.Context, tx *dbconn.Tx, err error, use handlertx.Use) attemptResult {
+	closed := tx.ConnClosed()
+	if pgerr.State(err) == pgerr.ReadOnly { // without an id, the handler makes the first write
+		err = tx.DiscardIfReadOnly(ctx, err)
+	}
+	return failed(ctx, retry.Failure{Phase: retry.PhaseHandler, Err: err, Use: use, ConnClosed: closed})
+}
+
+// afterCommit classifies the result of COMMIT.
+func (d *delivery) afterCommit(ctx context.Context, err error, use handlertx.Use, server dbconn.ServerID) attemptResult {
+	guarded := len(d.mode.claimedIDs()) > 0
+	if err != nil {
+		return failed(ctx, retry.Failure{Phase: retry.PhaseCommit, Err: err, Use: use, Guarded: guarded})
+	}
+	d.mode.committed(server)
+	if guarded {
 		return attemptResult{outcome: Processed}
 	}
 	return attemptResult{outcome: Unguarded}

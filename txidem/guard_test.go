@@ -154,7 +154,7 @@ func TestZeroGuard(t *testing.T) {
 			"Forget":   func() error { return g.Forget(ctx, "m") },
 			"Check":    func() error { return g.Check(ctx) },
 		} {
-			require.ErrorContains(t, call(), "make it with New", name)
+			require.ErrorContains(t, call(), "create it with New", name)
 		}
 	}
 }

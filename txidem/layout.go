@@ -1,113 +1,124 @@
 package txidem
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"time"
 
 	"github.com/txidem/txidem-go/internal/handlertx"
 	"github.com/txidem/txidem-go/internal/layout"
+	"github.com/txidem/txidem-go/internal/maintenance"
 	"github.com/txidem/txidem-go/internal/sqlgen"
 )
 
-// Layout is what a record table looks like.
+// Layout is the kind of a record table. docs/layouts.md lists the features of each.
 type Layout int
 
 const (
-	// LayoutPlain is one table, from which [Guard.Sweep] removes expired records.
+	// LayoutPlain is a single table. [Guard.Sweep] deletes its expired records.
 	LayoutPlain Layout = iota
 
-	// LayoutPartitioned is a table that is partitioned by the time of the messages, where expiry is the end of a partition.
-	// It is for volumes at which removing records one by one is too dear. The time is in the key: it has to be known of
-	// every message, see [Config.MessageTime], and two messages with one id and different times are two.
+	// LayoutPartitioned is partitioned by message time, so that expired records are removed by dropping a partition. Use it
+	// when deleting rows is too expensive. The time is part of the key: every message needs one ([Config.MessageTime]), and two
+	// messages with the same id and different times are distinct. See docs/partitions.md.
 	LayoutPartitioned
 
-	// LayoutBabelQueue is the table that the Go consumers of BabelQueue fill, as it is: message_id, created_at,
-	// expires_at, with the name babelqueue_idempotency unless [Config.Table] has another one. Their records are duplicates
-	// here, and those made here are duplicates to them, until the expires_at that each record was given; so a fleet can
-	// change to this package one instance at a time. The table has no consumer: it is for one role, and a second one whose
-	// messages have the same ids needs a table of its own. It has the database's collation: after an upgrade of the
-	// operating system's locales its index has to be built anew, which [Guard.Check] looks at. There are no leases,
-	// fingerprints and results in it, which are refused with [ErrMisuse]. See [Config.Former] for the way to a table of this
-	// package, which is also how to keep the records of BabelQueue's PHP store: its table is different.
+	// LayoutBabelQueue is the table of BabelQueue's Go store, by default named babelqueue_idempotency. Each library recognizes
+	// the other's records until their expires_at, so a fleet can switch one instance at a time. The table has no consumer
+	// column, so each consumer needs its own. It does not support leases, fingerprints or stored results. For the PHP store's
+	// table, use [Config.Former]. See docs/babelqueue.md.
 	LayoutBabelQueue
 
-	// LayoutDistributed is a table of [LayoutPlain] that Citus has distributed by message_id, for more records than one
-	// server takes. Then a claim goes to the worker that has the record, and to no other. The handler may write any table of
-	// that cluster. It needs version 3 of package migrations, and does not go with [Config.Former]. See docs/engines.md for
-	// the setup, and for what is other there.
+	// LayoutDistributed is a [LayoutPlain] table that Citus distributes by message_id. A claim goes to one worker, and the
+	// handler can write to any table of the cluster. It needs schema version 3, and does not support [Config.Former]. See
+	// docs/engines.md.
 	LayoutDistributed
 )
 
-func (c Config) validateLayout() error {
-	if c.Layout < LayoutPlain || c.Layout > LayoutDistributed {
-		return refusal("Layout", fmt.Sprintf("is %d: it must be one of the constants", c.Layout))
+// descriptor treats an invalid value as LayoutPlain.
+func (l Layout) descriptor() *layout.Layout { return cmp.Or(layout.Of(l), layout.Plain) }
+
+func (l Layout) validate() error {
+	if layout.Of(l) == nil {
+		return fmt.Errorf("is %d: it must be one of the Layout constants", l)
 	}
-	switch {
+	return nil
+}
+
+func (c Config) validateFormer() error {
+	switch l := c.Layout.descriptor(); {
 	case c.Former == "":
 		return nil
-	case c.Layout == LayoutBabelQueue:
-		return refusal("Former", "is for tables of txidem's own, which take over from others")
-	case c.Layout == LayoutDistributed:
-		return refusal("Former", "does not go with LayoutDistributed")
+	case l.Replaces == nil:
+		return fmt.Errorf("is not supported by %s", l.Name)
 	case c.Former == c.Table:
-		return refusal("Former", "is Table itself")
+		return errors.New("is the same as Table: give the new table another name")
 	case c.RunTooOld:
-		return refusal("Former", "does not go with RunTooOld: set that when the move is over")
+		return errors.New("cannot be combined with RunTooOld: finish the move first")
 	default:
-		return refusal("Former", textOf(sqlgen.CheckTable(c.Former)))
+		return sqlgen.CheckTable(c.Former)
 	}
 }
 
-func (g *Guard) partitioned() bool { return g.cfg.Layout == LayoutPartitioned }
+// MoveOptions configure [Guard.Move]. The zero value moves the whole table.
+type MoveOptions struct {
+	// Pause is the time between two steps. Default 50 ms ([DefaultSweepPause]).
+	Pause time.Duration
 
-// extended returns an error if the layout does not support a feature: "leases", "fingerprints" or "results".
-func (g *Guard) extended(what string) error {
+	// MaxTime is how long Move keeps starting new steps. It takes at least one, and the final comparison of the tables is not
+	// limited. Default: no limit.
+	MaxTime time.Duration
+
+	// From resumes an earlier move at its [MoveResult.Next]. Default: the start of the table.
+	From int64
+
+	// Progress is called after each step, with the result so far and the size of the former table in blocks. Default none.
+	Progress func(soFar MoveResult, blocks int64)
+}
+
+// MoveResult is the result of [Guard.Move]. It is valid even with an error.
+type MoveResult struct {
+	// Copied is the number of records copied or updated. It omits those of a step whose COMMIT got no response.
+	Copied int64
+
+	// Left is the number of live records that still need the former table: their ids have no time, there is no partition for
+	// it, they are leased or claimed, or an instance without Former keeps adding them. If a move is resumed, the last call
+	// reports all of them.
+	Left int64
+
+	// Next is the [MoveOptions.From] that resumes an incomplete move. It is 0 after a complete one.
+	Next int64
+}
+
+// Move copies this consumer's live records from [Config.Former] to [Config.Table], with all their columns, in short steps while
+// deliveries continue. Call it once every instance has Former set, and remove Former only when [MoveResult.Left] is 0. The whole
+// procedure is in docs/partitions.md#moving-to-a-new-table.
+//
+// With [LayoutPartitioned], Move needs [Config.MessageTime], which must agree with any [TimeOf] that deliveries use.
+//
+// Move can be interrupted and repeated. It ends by comparing both tables in one query, which blocks no delivery, and copies what
+// it missed because of a VACUUM FULL, an UPDATE or a failover. The role needs SELECT and UPDATE on the former table, and SELECT
+// and INSERT on the new one. Without UPDATE on the new one, its outdated records count as Left.
+func (g *Guard) Move(ctx context.Context, o MoveOptions) (MoveResult, error) {
+	err := g.readyForPgx()
 	switch {
-	case g.cfg.Layout == LayoutBabelQueue:
-		return handlertx.Setup("txidem: " + what + " have no room in LayoutBabelQueue: use a table of txidem's own")
-	case g.cfg.Former != "" && what == "leases":
-		return handlertx.Setup("txidem: " + what + " do not go with Config.Former: use them when the move is over")
-	default:
-		return nil
+	case err != nil:
+	case o.From < 0:
+		err = handlertx.Setup("txidem: MoveOptions: From is negative")
+	case g.cfg.Former == "" || g.table.Layout.TimeInKey() && g.cfg.MessageTime == nil:
+		err = handlertx.Setup("txidem: Move needs Config.Former, and for LayoutPartitioned also MessageTime: " +
+			"if the ids contain no time, wait until Retention has passed instead")
 	}
-}
-
-// table is what the statements are rendered for.
-func (c Config) table() sqlgen.Table {
-	return sqlgen.Table{
-		Schema: c.Schema, Name: c.Table, Former: c.Former, Retention: c.Retention, Recent: c.recent(),
-		Layout: layout.Of(c.Layout),
+	if err != nil {
+		return MoveResult{Next: o.From}, err
 	}
-}
-
-// partitionQuery returns from when to when there are partitions, and whether that ends too soon, or begins too late for the
-// retention. It follows sqlgen.PlainDates.
-const partitionQuery = `SELECT coalesce(min(p.low)::text, 'none'), coalesce(max(p.high)::text, 'none'),
-  coalesce(max(p.high) < now() + interval '2 days', true), coalesce(min(p.low) > now() - make_interval(secs => $3::int8), false)
-FROM (` + sqlgen.PartitionEdges + `
-  FROM (SELECT pg_get_expr(c.relpartbound, c.oid) AS bounds
-    FROM pg_catalog.pg_inherits AS i JOIN pg_catalog.pg_class AS c ON c.oid = i.inhrelid
-    JOIN pg_catalog.pg_class AS t ON t.oid = i.inhparent JOIN pg_catalog.pg_namespace AS n ON n.oid = t.relnamespace
-    WHERE n.nspname = $1::text AND t.relname = $2::text) AS part) AS p`
-
-// checkPartitions looks whether messages will find their partitions.
-func (g *Guard) checkPartitions(ctx context.Context, ask asker, found *findings) error {
-	if !g.partitioned() {
-		return nil
-	}
-	if err := ask.row(ctx, sqlgen.PlainDates, nil, scanNothing); err != nil {
-		return err
-	}
-	args := []any{g.cfg.Schema, g.cfg.Table, sqlgen.Seconds(g.cfg.Retention)}
-	return ask.row(ctx, partitionQuery, args, func(row scanner) error {
-		var first, last string
-		var soon, late bool
-		err := row.Scan(&first, &last, &soon, &late)
-		found.add(soon, "partitions", "the partitions of %s end in less than two days (%s), and messages fail from then "+
-			"on: run migrations.RunMaintainer, or txidem maintain", g.tableName(), last)
-		found.add(late, "partitions", "the partitions of %s begin at %s, which is less than the Retention ago: messages "+
-			"from before that are refused, since they may have been processed before: wait until it is longer ago, or make the "+
-			"table anew while it is empty", g.tableName(), first)
-		return err
+	walk := maintenance.Options{Pause: cmp.Or(o.Pause, DefaultSweepPause), MaxTime: o.MaxTime, From: o.From}
+	result, err := maintenance.Move(ctx, g.table, walk, func(soFar maintenance.MoveResult, blocks int64) {
+		if o.Progress != nil {
+			o.Progress(MoveResult(soFar), blocks)
+		}
 	})
+	return MoveResult(result), err
 }

@@ -8,124 +8,140 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/jackc/pgx/v5"
+
+	"github.com/txidem/txidem-go/internal/dbconn"
+	"github.com/txidem/txidem-go/internal/fault"
 	"github.com/txidem/txidem-go/internal/handlertx"
+	"github.com/txidem/txidem-go/internal/layout"
+	"github.com/txidem/txidem-go/internal/record"
 )
 
-// The bounds of a lease. Under a second, a moment without the network would end it; and nobody should have to wait for
-// longer than a day for a message whose owner is gone.
+// The limits of a lease's duration. A shorter one would not survive a brief network interruption, and a longer one would block
+// the message of a crashed worker for too long.
 const (
 	MinLease = time.Second
 	MaxLease = 24 * time.Hour
 )
 
-// ErrLeaseLost is returned when a lease has ended: its time has passed, and somebody else may work on the message. Stop
-// the work, and have the message redelivered.
-var ErrLeaseLost = errors.New("txidem: the lease has ended: stop the work, and have the message redelivered")
-
-// Lease is a message that somebody works on outside of a transaction, for effects that none can hold: a mail, a call of a
-// payment gateway. It ends by the server's clock, by [Lease.Confirm], or by [Lease.Release]. While it lasts, the message is
-// in flight to everybody else; after that it can be had by the next one who asks, by a lease or by any other method. Nothing
-// can keep an owner who was stopped for a while from going on after the end: so give the [Lease.Token] along, where the
-// other side can compare it.
+// Lease reserves a message for an effect outside a transaction, such as an email or a call to a payment gateway. Other
+// deliveries get [ErrInFlight] until the lease is confirmed, released, or expires by the server's clock. A paused owner can
+// continue after that, so pass [Lease.Token] to any resource that can check it.
 //
-// It is safe for concurrent use. The methods of a nil *Lease, which is that of a message without an id, do nothing, nor do
-// those of the zero value.
+// A Lease is safe for concurrent use. The methods of a nil *Lease, which an unguarded message has, and of the zero value do nothing.
 type Lease struct {
-	g     *Guard
-	m     message
-	token int64
+	m message
 
-	mu    sync.Mutex
-	until time.Time // by the server's clock
-	ends  time.Time // by our own, and not later
+	mu   sync.Mutex
+	term record.Term
 
-	over    atomic.Bool  // it was confirmed or released
-	confirm atomic.Int32 // confirmNone and following
+	ended   atomic.Bool  // it was confirmed or released
+	confirm atomic.Int32 // one of the constants below
 }
 
-// What has become of Lease.Confirm.
 const (
-	confirmNone int32 = iota // it was not called, or was refused
+	confirmNone int32 = iota // not requested, or failed
 	confirmSent
 	confirmDone
 )
 
-// Lease claims the message for d, from a second ([MinLease]) to a day ([MaxLease]). With Claimed the message is new: do its
-// work, and then Complete. With Duplicate it was processed before, and with Unguarded it has no id: there is no lease. When
-// somebody else has the message, Lease returns ErrInFlight: at once for a lease, and after [Config.InFlightWait] for a
-// transaction. [WrapLease] does all of it.
+// Lease reserves a message for d, which must be from [MinLease] to [MaxLease]. If the outcome is [Claimed], do the work and call
+// [Lease.Complete]. For [Duplicate] and [Unguarded], the lease is nil. It returns [ErrInFlight] immediately if the message is
+// leased, and after [Config.InFlightWait] if a transaction has claimed it. [WrapLease] manages the lease for you.
 //
-// Lease needs the columns of version 3 of package migrations, UPDATE and DELETE on the table, and no [Config.Former]. It
-// works with a Guard of NewSQL too.
+// Leases need schema version 3, and UPDATE and DELETE on the table. They cannot be used with [Config.Former].
 func (g *Guard) Lease(ctx context.Context, id string, d time.Duration, opts ...Option) (*Lease, Outcome, error) {
 	if err := g.ready(); err != nil {
 		return nil, 0, err
 	}
 	var l *Lease
-	e := g.delivery(id)
 	o := collect(g.cfg.Observer, opts)
-	outcome, err := o.observer.observe(ctx, &e.DeliveryEvent, func() (outcome Outcome, err error) {
-		l, outcome, err = g.lease(ctx, id, d, &o, &e)
+	mon := newMonitor(&g.cfg, id, o)
+	outcome, err := mon.observe(ctx, func(ctx context.Context) (outcome Outcome, err error) {
+		l, outcome, err = g.lease(ctx, id, d, o, mon)
 		return outcome, err
 	})
 	return l, outcome, err
 }
 
-// lease is Lease without the observer. It notes in e how it went.
-func (g *Guard) lease(
-	ctx context.Context, id string, d time.Duration, o *options, e *delivery,
-) (_ *Lease, outcome Outcome, err error) {
-	l := &Lease{g: g, m: message{id: id, leased: true}}
-	ctx, claim := e.begin(ctx, StepClaim, &e.Claim)
-	err = errUnfinished
-	defer func() {
-		claim.end(outcome, err)
-		e.TooOld = l.m.late
-	}()
-	if err := g.leasable(d); err != nil {
-		return nil, 0, err
-	}
-	guarded, err := g.admit(ctx, id)
-	if err != nil {
-		return nil, 0, err
-	}
-	if err := o.misfit(false, 1); err != nil {
-		return nil, 0, err
-	}
-	if err := g.describe(&l.m, &o.facts, 0); err != nil {
-		return nil, 0, err
-	}
-	if !guarded {
-		return nil, Unguarded, nil
-	}
-	outcome, err = l.claim(ctx, d)
-	if err != nil && l.Token() != 0 {
-		l.giveUp(ctx) // it may have been granted all the same
-	}
-	if err != nil || outcome != Claimed {
-		return nil, outcome, lasting(&l.m, err)
+// lease is Lease without the call of the observer.
+func (g *Guard) lease(ctx context.Context, id string, d time.Duration, o *options, mon *monitor) (*Lease, Outcome, error) {
+	l := &Lease{}
+	outcome, err := mon.trace(ctx, StepClaim, func(ctx context.Context) (_ Outcome, err error) {
+		if err := checkLease(g.table, d); err != nil {
+			return 0, err
+		}
+		if l.m, err = g.admit(ctx, id, o); err != nil || !l.m.Guarded() {
+			return outcomeOf(Unguarded, err)
+		}
+		return l.acquire(ctx, d)
+	})
+	mon.TooOld = l.m.AnyAge
+	if outcome != Claimed {
+		return nil, outcome, err
 	}
 	return l, Claimed, nil
 }
 
-// leasable says why there can be no lease of that length.
-func (g *Guard) leasable(d time.Duration) error {
+func checkLease(t *record.Table, d time.Duration) error {
 	if d < MinLease || d > MaxLease {
-		return handlertx.Setup(fmt.Sprintf("txidem: a lease of %s: it must be from %s to %s, and can be extended",
-			d, MinLease, MaxLease))
+		return handlertx.Setup(fmt.Sprintf("txidem: the lease duration is %s: it must be from %s to %s", d, MinLease, MaxLease))
 	}
-	return g.extended("leases")
+	return t.Require(layout.Leases)
 }
 
-// none reports whether there is nothing that could end.
-func (l *Lease) none() bool { return l == nil || l.g == nil }
+// acquire commits the lease. It keeps the session's access mode, so that a read-only default fails now and not after the work.
+func (l *Lease) acquire(ctx context.Context, d time.Duration) (outcome Outcome, err error) {
+	g := l.m.g
+	l.m.Leased = true
+	err = g.table.Pool.WriteIdempotent(ctx, dbconn.ReadCommitted, func(q dbconn.Querier) (err error) {
+		outcome, err = l.grant(ctx, q, d)
+		return err
+	})
+	switch {
+	case err == nil:
+		err = g.standbys.Await(ctx, l.m.Server)
+	case errors.Is(err, ErrCommitUnknown) && ctx.Err() != nil:
+		err = g.standbys.InterruptedWrite(fault.Wrap(ctx, "grant the lease", err))
+	}
+	if err != nil && l.Token() != 0 {
+		l.abandon(ctx) // it may have been granted
+	}
+	return outcomeOf(outcome, l.m.FinalError(err))
+}
 
-// ID returns the id of the message.
+// grant claims the message and sets the lease's end. After an unknown COMMIT, it recognizes its own lease by the token.
+func (l *Lease) grant(ctx context.Context, q dbconn.Querier, d time.Duration) (Outcome, error) {
+	t := l.m.g.table
+	floor, err := t.TokenFloor(ctx, q, &l.m.Message)
+	if err != nil {
+		return 0, err
+	}
+	outcome, err := l.m.claim(ctx, q, record.Joined, history{})
+	if errors.Is(err, ErrInFlight) && l.Token() != 0 {
+		if term, err := t.SetLeaseEnd(ctx, q, t.Leases.Extend, &l.m.Message, l.current().Token, d); err == nil {
+			l.update(term)
+			return Claimed, nil
+		}
+	}
+	if outcome != Claimed {
+		return outcome, err
+	}
+	l.m.g.standbys.Note(l.m.Server)
+	term, err := t.SetLeaseEnd(ctx, q, t.Leases.Grant, &l.m.Message, floor, d)
+	if err != nil {
+		return 0, l.lostIfGone(err)
+	}
+	l.update(term)
+	return Claimed, nil
+}
+
+// ID returns the message id.
 func (l *Lease) ID() string {
 	if l == nil {
 		return ""
 	}
-	return l.m.id
+	return l.m.ID
 }
 
 // Token returns the fencing token, which is never 0 for a granted lease. A resource that rejects a token lower than the last
@@ -135,65 +151,126 @@ func (l *Lease) ID() string {
 // It therefore keeps growing through failovers, restores and upgrades. It can be lower than an earlier one only if that
 // record was removed, by Release or Forget for example, and the clock was then set back to before the earlier grant.
 func (l *Lease) Token() uint64 {
-	if l == nil {
-		return 0
-	}
-	return uint64(l.fence()) //nolint:gosec // tokens are positive
+	return uint64(l.current().Token) //nolint:gosec // tokens are positive
 }
 
-// fence is the token as the statements have it.
-func (l *Lease) fence() int64 {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.token
-}
+// Until returns when the lease expires, by the server's clock.
+func (l *Lease) Until() time.Time { return l.current().Until }
 
-// Until returns when the lease ends, by the server's clock.
-func (l *Lease) Until() time.Time {
-	if l == nil {
-		return time.Time{}
-	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.until
-}
-
-// Extend moves the end to d from now, unless it is later already. d has the bounds that it has in Guard.Lease. When the
-// lease has ended it is ErrLeaseLost.
+// Extend makes the lease last for at least d from now. d has the same limits as in [Guard.Lease]. It returns [ErrLeaseLost] if
+// the lease has expired.
 func (l *Lease) Extend(ctx context.Context, d time.Duration) error {
-	if l.none() {
+	if l.ID() == "" {
 		return nil
 	}
-	if err := l.g.leasable(d); err != nil {
+	if err := checkLease(l.m.g.table, d); err != nil {
 		return err
 	}
-	return l.extend(ctx, l.g.leases.Extend, d)
+	return l.extend(ctx, l.m.g.table.Leases.Extend, d)
 }
 
-// Confirm records the message as processed, which makes every other copy of it a duplicate. When the lease has ended it is
-// ErrLeaseLost, also when nobody has had the message since: the work may be done again, which [Lease.Complete] avoids. To
-// confirm twice is no error.
+// Confirm records the message as processed. It can be called more than once. It returns [ErrLeaseLost] if the lease has
+// expired, even if no other delivery has taken the message over; [Lease.Complete] avoids that.
 func (l *Lease) Confirm(ctx context.Context) error {
-	if l.none() {
+	if l.ID() == "" {
 		return nil
 	}
-	return l.finish(ctx, l.g.leases.Confirm)
+	return l.finish(ctx, l.m.g.table.Leases.Confirm)
 }
 
 // Complete is like Confirm, but also succeeds after the lease has expired, unless another delivery has taken the message over.
 // Prefer it to Confirm: finished work is then not repeated. It waits for a takeover that is in progress.
 func (l *Lease) Complete(ctx context.Context) error {
-	if l.none() {
+	if l.ID() == "" {
 		return nil
 	}
-	return l.finish(ctx, l.g.leases.Complete)
+	return l.finish(ctx, l.m.g.table.Leases.Complete)
 }
 
-// Release gives the message up without having processed it, so that the next delivery can have it at once. When the lease
-// has ended it is ErrLeaseLost. After Confirm, and a second time, it does nothing: it can be deferred.
+// Release gives up an unprocessed message, so that the next delivery can run immediately. It returns [ErrLeaseLost] if the
+// lease has expired. After Confirm, Complete or Release it does nothing, so it can be deferred.
 func (l *Lease) Release(ctx context.Context) error {
-	if l.none() || l.over.Load() {
+	if l.ID() == "" || l.ended.Load() {
 		return nil
 	}
-	return l.release(ctx)
+	if err := l.m.g.table.ReleaseLease(ctx, &l.m.Message, l.current().Token); err != nil {
+		return l.lostIfGone(err)
+	}
+	l.ended.Store(true)
+	return nil
+}
+
+// abandon tries to release the lease, even after ctx has ended. If that fails, the lease expires.
+func (l *Lease) abandon(ctx context.Context) {
+	ctx, cancel := dbconn.CleanupContext(ctx)
+	defer cancel()
+	_ = l.Release(ctx)
+}
+
+// extend runs the statement Extend or Revive. The new end counts once it would survive a failover.
+func (l *Lease) extend(ctx context.Context, query string, d time.Duration) error {
+	var term record.Term
+	err := l.m.g.table.Pool.Do(ctx, func(s dbconn.Session) (err error) {
+		term, err = l.m.g.table.SetLeaseEnd(ctx, s.Querier, query, &l.m.Message, l.current().Token, d)
+		return err
+	})
+	if err != nil {
+		return l.lostIfGone(err)
+	}
+	if err := l.awaitReplication(ctx, term.Server); err != nil {
+		return err
+	}
+	l.update(term)
+	return nil
+}
+
+// finish runs the statement Confirm or Complete.
+func (l *Lease) finish(ctx context.Context, query string) error {
+	l.confirm.CompareAndSwap(confirmNone, confirmSent)
+	server, err := l.m.g.table.FinishLease(ctx, query, &l.m.Message, l.current().Token)
+	if err = l.lostIfGone(err); err == nil {
+		l.ended.Store(true)
+		err = l.awaitReplication(ctx, server)
+	}
+	if err != nil {
+		l.confirm.CompareAndSwap(confirmSent, confirmNone)
+		return err
+	}
+	l.confirm.Store(confirmDone)
+	return nil
+}
+
+func (l *Lease) awaitReplication(ctx context.Context, server dbconn.ServerID) error {
+	if l.m.g.table.Layout.Sharded { // only the claim can return the server
+		server = l.m.Server
+	}
+	return l.m.g.standbys.Await(ctx, server)
+}
+
+func (l *Lease) lostIfGone(err error) error {
+	if errors.Is(err, pgx.ErrNoRows) {
+		return l.m.withKey(ErrLeaseLost)
+	}
+	return err
+}
+
+func (l *Lease) current() record.Term {
+	if l == nil {
+		return record.Term{}
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.term
+}
+
+// remaining returns the time until the lease can expire, by the client's clock.
+func (l *Lease) remaining() time.Duration { return time.Until(l.current().Deadline) }
+
+func (l *Lease) update(term record.Term) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if term.Deadline.Before(l.term.Deadline) {
+		term.Deadline = l.term.Deadline
+	}
+	l.term = term
 }

@@ -10,6 +10,8 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
+	"github.com/txidem/txidem-go/internal/fault"
+	"github.com/txidem/txidem-go/internal/record"
 	"github.com/txidem/txidem-go/internal/sqlgen"
 )
 
@@ -86,20 +88,20 @@ func TestRetentionIsRefusedBelowItsFloor(t *testing.T) {
 // A message that was claimed in time is not refused at a later attempt, when it has become too old meanwhile.
 func TestTimeIsJudgedOnce(t *testing.T) {
 	t.Parallel()
-	m := message{id: "m", made: time.Now()}
-	require.True(t, m.timed())
-	m.ours = true
-	require.False(t, m.timed())
+	m := record.Message{ID: "m", Time: time.Now()}
+	require.True(t, m.Timed())
+	m.Claimed = true
+	require.False(t, m.Timed())
 }
 
 // A replay is not refused for its time, also when the record goes between its claim and the look that tells the time.
 func TestReplayHasNoTime(t *testing.T) {
 	t.Parallel()
-	g, err := newGuard(&Config{Consumer: "ledger", Layout: LayoutPartitioned, Retention: 24 * time.Hour})
+	g, err := New(noServer{t}, &Config{Consumer: "ledger", Layout: LayoutPartitioned, Retention: 24 * time.Hour})
 	require.NoError(t, err)
 	for _, clock := range []int{sqlgen.TimeTooOld, sqlgen.TimeFromFuture} {
-		m := &message{id: "m", made: time.Now(), replayed: true}
-		_, err := g.verdict(record{clock: clock}, m, history{})
-		require.ErrorIs(t, err, errClaimAgain)
+		m := &message{g: g, Message: record.Message{ID: "m", Time: time.Now(), Replayed: true}}
+		_, err := m.verdict(record.Record{Clock: clock}, history{})
+		require.ErrorIs(t, err, fault.ErrClaimAgain)
 	}
 }

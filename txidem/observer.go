@@ -6,45 +6,42 @@ import (
 	"log/slog"
 	"time"
 
+	"github.com/txidem/txidem-go/internal/msgid"
 	"github.com/txidem/txidem-go/internal/progress"
 )
 
-// Observer is told what became of a message, once for each delivery of it, and in a batch once for each of its messages,
-// after the connection has been released. It is called by the goroutine of the delivery, for many deliveries at once, and
-// delays the ack while it runs. A panic in it is dropped: it changes no outcome.
+// Observer receives one event per delivery, or per message of a batch, after the connection has been released. It is called
+// concurrently, on the delivery's goroutine, and delays the ack while it runs. A panic in it is ignored.
 //
-// What [Guard.ClaimTx], [Guard.ClaimSQL] and [Guard.Lease] claim is told when the claim is made, with the outcome Claimed and
-// no attempts: the rest is the caller's.
+// [Guard.ClaimTx], [Guard.ClaimSQL] and [Guard.Lease] report only the claim: a new message is [Claimed], with no attempts.
 type Observer func(ctx context.Context, e DeliveryEvent)
 
-// DeliveryEvent is what an [Observer] is told.
+// DeliveryEvent describes a finished delivery.
 type DeliveryEvent struct {
-	Consumer string // empty in the seen-set mode over a Store that is no Guard
+	Consumer string // empty for a Store that is not a Guard
 	ID       string // the message id, verbatim
 
-	// Outcome is the zero value when Err is set.
+	// Outcome is zero if Err is set.
 	Outcome Outcome
 
-	// Err is what the caller got. When the handler panicked or called runtime.Goexit, it is an error that says so.
+	// Err is the error that the caller received, or reports that the handler panicked or called runtime.Goexit.
 	Err error
 
-	// RememberErr is set when, in the seen-set mode, the handler succeeded and the id could not be remembered. The delivery
-	// was acked; another copy of the message would run the handler again.
+	// RememberErr is the error of [Store.Remember] after a successful handler. Another delivery could run the handler again.
 	RememberErr error
 
-	// TooOld is set when the message is older than the retention, and was not refused since [Config.RunTooOld] is set.
+	// TooOld is set if the message is older than the retention, and was accepted because of [Config.RunTooOld].
 	TooOld bool
 
 	// Replay is set for [Guard.Replay].
 	Replay bool
 
-	// Attempts is how often the handler was called: in a pipeline for a duplicate too, in a batch with this message.
+	// Attempts is the number of handler calls that included this message. A pipeline's handler is called for a duplicate too.
 	Attempts int
 
-	// Claim is the time that passed before the handler, in all attempts: for a connection, BEGIN, the claim and the look at
-	// what is recorded, or for the look into the seen-set. In a pipeline it has most of the answer to the statements in it.
-	// Handler is the time in the handler, in all attempts. Total is the time from the start until the connection was
-	// released, pauses included. All messages of a batch have the durations of the whole batch.
+	// Claim is the time spent before the handler, over all attempts: acquiring a connection, BEGIN, the claim and the lookup.
+	// For a pipeline it includes most of the statements' time. Handler is the time in the handler, over all attempts. Total is
+	// the whole delivery, including pauses. Each message of a batch has the durations of the whole batch.
 	Claim, Handler, Total time.Duration
 }
 
@@ -53,9 +50,8 @@ type DeliveryEvent struct {
 // Deprecated: Use [DeliveryEvent].
 type Delivery = DeliveryEvent
 
-// SlogObserver logs every delivery to l: what was processed, claimed or a duplicate at debug level, copies in flight at info
-// level, messages without an id and ids that could not be remembered at warning level, other errors at error level. Ids of
-// more than 64 bytes are cut.
+// SlogObserver logs every delivery to l. Successes and duplicates have level debug, [ErrInFlight] info, unguarded messages and
+// a RememberErr warning, and other errors error. Ids are truncated to 64 bytes.
 func SlogObserver(l *slog.Logger) Observer {
 	return func(ctx context.Context, e DeliveryEvent) {
 		l.LogAttrs(ctx, e.level(), "txidem delivery", e.attrs()...)
@@ -78,7 +74,7 @@ func (e DeliveryEvent) level() slog.Level {
 func (e DeliveryEvent) attrs() []slog.Attr {
 	attrs := []slog.Attr{
 		slog.String("consumer", e.Consumer),
-		slog.String("message_id", cut(e.ID)),
+		slog.String("message_id", msgid.Truncate(e.ID)),
 		slog.String("outcome", e.Outcome.String()),
 		slog.Int("attempts", e.Attempts),
 		slog.Duration("claim", e.Claim),
@@ -94,28 +90,50 @@ func (e DeliveryEvent) attrs() []slog.Attr {
 	return attrs
 }
 
-// errUnfinished is what observers and tracers are told when the handler did not return, or something else of the program's
-// that a delivery calls, such as Config.MessageTime or a tracer of pgx.
-var errUnfinished = errors.New("txidem: the handler, or another func of the program's, panicked or called runtime.Goexit")
-
-// observe makes a delivery by run, which notes in e how it went, and tells the observer, if there is one.
-func (o Observer) observe(ctx context.Context, e *DeliveryEvent, run func() (Outcome, error)) (Outcome, error) {
-	start := time.Now()
-	e.Err = errUnfinished
-	defer func() {
-		e.Total = time.Since(start)
-		progress.Note(ctx, e.Err == nil && e.Outcome != Duplicate)
-		o.tell(ctx, *e)
-	}()
-	e.Outcome, e.Err = run()
-	return e.Outcome, e.Err
-}
-
-// tell calls the observer and keeps its panic from changing what the delivery became.
-func (o Observer) tell(ctx context.Context, e DeliveryEvent) {
+func (o Observer) notify(ctx context.Context, e DeliveryEvent) {
 	if o == nil {
 		return
 	}
 	defer func() { _ = recover() }()
 	o(ctx, e)
+}
+
+// errPanicked is what observers and tracers receive when the program's code did not return.
+var errPanicked = errors.New("txidem: the handler or another callback panicked or called runtime.Goexit")
+
+// monitor collects the event of one delivery, and reports to its observer and tracer.
+type monitor struct {
+	DeliveryEvent
+	observer Observer
+	tracer   Tracer
+}
+
+func newMonitor(cfg *Config, id string, o *options) *monitor {
+	return &monitor{DeliveryEvent: DeliveryEvent{Consumer: cfg.Consumer, ID: id}, observer: o.observer, tracer: cfg.Tracer}
+}
+
+// deliver is observe within a StepDelivery.
+func (m *monitor) deliver(ctx context.Context, run func(context.Context) (Outcome, error)) (Outcome, error) {
+	ctx, whole := m.start(ctx, StepDelivery)
+	defer func() { whole.end(m.Outcome, m.Err) }()
+	return m.observe(ctx, run)
+}
+
+// observe calls run, and reports its result or its panic to the observer.
+func (m *monitor) observe(ctx context.Context, run func(context.Context) (Outcome, error)) (Outcome, error) {
+	start := time.Now()
+	m.Err = errPanicked
+	defer func() {
+		m.Total = time.Since(start)
+		progress.Note(ctx, m.Err == nil && m.Outcome != Duplicate)
+		m.observer.notify(ctx, m.DeliveryEvent)
+	}()
+	m.Outcome, m.Err = run(ctx)
+	return m.Outcome, m.Err
+}
+
+// callHandler counts and traces a call of the handler.
+func (m *monitor) callHandler(ctx context.Context, handler func(context.Context) error) error {
+	m.Attempts++
+	return m.traceErr(ctx, StepHandler, handler)
 }

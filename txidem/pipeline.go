@@ -1,179 +1,154 @@
 package txidem
 
 import (
+	"cmp"
 	"context"
 	"fmt"
-	"slices"
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/txidem/txidem-go/internal/dbconn"
 	"github.com/txidem/txidem-go/internal/handlertx"
+	"github.com/txidem/txidem-go/internal/retry"
 	"github.com/txidem/txidem-go/internal/sqltext"
 )
 
 // PipelineHandler queues the statements of one message in b. See [Guard.Pipeline].
 type PipelineHandler = func(ctx context.Context, b *pgx.Batch) error
 
-// Pipeline is [Guard.Process] for a handler that knows its statements in advance: claim, statements and commit travel in one
-// round trip, where Process takes two and one for each statement. fn queues the statements in b and sends nothing itself. It
-// runs before it is known whether the message is new, so that it must do nothing else; with an error of fn nothing is sent.
-// Choose it for handlers that write and need no answer before their last statement, where the round trips to the server
-// count.
+// Pipeline is [Guard.Process] for a handler that knows its statements in advance. The claim, the statements and the commit take
+// one round trip, where Process takes two plus one per statement.
 //
-// The results are those of Process. The error of a statement has its number in it. fn is called once for each run of its
-// statements: again, with a new batch, after a conflict or a lost connection. See "Pipelines" in the package's documentation
-// for statements with callbacks, for what is refused, and for two bounds that are weaker than in Process.
+// fn queues the statements in b. It runs before the claim, even for a duplicate, so it must have no other effect. If it returns
+// an error, nothing is sent. A retry can call it again with a new batch. Transaction control and COPY FROM STDIN are rejected.
+// Callbacks run before COMMIT, which then takes a second round trip.
 //
-// Pipeline is safe for concurrent use.
+// A duplicate takes two round trips and makes the server log an error. Give ctx a deadline, because nothing else limits the
+// wait for a table lock. See docs/pipelines.md.
 func (g *Guard) Pipeline(ctx context.Context, id string, fn PipelineHandler, opts ...Option) (Outcome, error) {
-	if fn == nil {
-		return 0, handlertx.Setup("txidem: Pipeline needs a handler, got nil")
+	if err := cmp.Or(needHandler("Pipeline", fn != nil), g.readyForPgx()); err != nil {
+		return 0, err
 	}
-	d := &struct {
-		run      run
-		pipeline pipeline
-	}{} // one allocation
-	d.pipeline = pipeline{single: single{g: g, message: message{id: id}}, fn: fn}
-	d.run.mode = &d.pipeline
-	return d.run.observed(ctx, &d.pipeline.single, opts)
+	p := &pipeline{fn: fn}
+	return p.deliver(ctx, g, p, id, opts)
 }
 
-// WrapPipeline makes a broker handler from h, as [Wrap] does, for a handler that queues its statements. See [Guard.Pipeline]
-// for what h may queue. WrapPipeline panics in the same cases as Wrap. The result is safe for concurrent use if h is.
+// WrapPipeline is [Wrap] for [Guard.Pipeline], and panics in the same cases.
 func WrapPipeline[M any](
 	g *Guard, id func(M) string, h func(context.Context, *pgx.Batch, M) error, opts ...Option,
 ) func(context.Context, M) error {
 	if g == nil || id == nil || h == nil {
 		panic("txidem: WrapPipeline needs a guard, an id function and a handler")
 	}
-	o := collect(nil, opts)
-	g.mustTransact("WrapPipeline", o)
-	facts := factsFor[M]("WrapPipeline", o)
+	mustSetUp("WrapPipeline", g.readyForPgx())
+	extract := mustExtractors[M]("WrapPipeline", g.table, collect(nil, opts))
 	return func(ctx context.Context, msg M) error {
 		queue := func(ctx context.Context, b *pgx.Batch) error { return h(ctx, b, msg) }
-		_, err := g.Pipeline(ctx, id(msg), queue, facts.of(msg, opts)...)
+		_, err := g.Pipeline(ctx, id(msg), queue, extract.options(msg, opts)...)
 		return err
 	}
 }
 
-// form is how a pipeline is made a transaction.
-type form int
+var errQueuedLate = handlertx.Misuse("txidem: a statement was queued after the pipeline was sent: " +
+	"queue all of them before the handler returns")
 
-const (
-	formImplicit  form = iota // claim and statements, an implicit transaction that the server commits at the Sync behind them
-	formBlock                 // BEGIN, claim, statements, COMMIT
-	formCallbacks             // BEGIN, claim, statements; COMMIT is sent when their callbacks have run
-)
-
-// pipeline is the mode of one message and what its handler has queued for it. Where the outcome of a COMMIT is to be found
-// out first, it is a single message whose handler sends what it queues.
+// pipeline is the mode of Pipeline.
 type pipeline struct {
 	single
 	fn       PipelineHandler
-	first    roomyBatch // room for the first one that the handler fills
-	batch    *pgx.Batch // the handler's
-	queued   int        // in it, by the handler
-	queries  []*pgx.QueuedQuery
-	form     form
-	doubtful bool // one of them may end the transaction unseen
-	filled   bool // queries are to be sent, for the first time or again, and nothing of them has run
+	batch    *pgx.Batch         // the handler's
+	queued   int                // its length when the handler returned
+	queries  []*pgx.QueuedQuery // its queries, without the empty ones
+	doubtful bool               // one of them may end the transaction
+	reusable bool               // none of them has run, so a retry need not call the handler
 }
 
-// fill has the handler queue its statements, unless they are there from an attempt in which nothing of them ran.
-func (p *pipeline) fill(ctx context.Context, r *run) error {
-	if p.filled {
-		p.queries = copies(p.queries)
-		return nil
+// attempt sends everything at once. While a COMMIT is being resolved, it claims first and then sends the statements.
+func (p *pipeline) attempt(ctx context.Context, d *delivery) attemptResult {
+	if d.resolving != nil {
+		return d.transact(ctx, p)
 	}
-	holding := r.hold(ctx)
-	if err := r.event.call(holding, func() error { return p.queue(holding) }); err != nil {
-		return err
-	}
-	p.form = formOf(p.queries, p.hasID && p.g.implicit)
-	p.filled = true
-	return nil
-}
-
-// queue calls the handler, and looks at what it has queued.
-func (p *pipeline) queue(ctx context.Context) error {
-	room := &p.first
-	if p.batch != nil {
-		room = new(roomyBatch) // the one that the handler had before may still be in its hands
-	}
-	p.batch = room.empty()
-	if err := p.fn(ctx, p.batch); err != nil {
-		return err
-	}
-	p.queued = p.batch.Len()
-	return p.inspect(p.batch.QueuedQueries)
-}
-
-// inspect takes over the queries that have a statement in them: the others have no result in the simple protocol.
-func (p *pipeline) inspect(queries []*pgx.QueuedQuery) error {
-	p.queries, p.doubtful = queries, false
-	blanks := false
-	for i, query := range queries {
-		control := sqltext.Control(query.SQL)
-		switch {
-		case control != "":
-			return fmt.Errorf("%w: statement %d of the pipeline is %s: leave it out, the pipeline is a transaction by itself",
-				ErrTxControl, i+1, control)
-		case sqltext.CopiesIn(query.SQL):
-			return handlertx.Misuse(fmt.Sprintf("txidem: statement %d of the pipeline is COPY FROM STDIN, which has nobody to send "+
-				"the rows: use CopyFrom in Process", i+1))
-		case !sqltext.Blank(query.SQL, query.Arguments):
-			p.doubtful = p.doubtful || !sqltext.Contained(query.SQL, query.Arguments)
-		case query.Fn != nil:
-			return handlertx.Misuse("txidem: a callback was queued for a text without a statement")
-		default:
-			blanks = true
-		}
-	}
-	if blanks {
-		p.queries = slices.DeleteFunc(slices.Clone(queries), func(query *pgx.QueuedQuery) bool {
-			return sqltext.Blank(query.SQL, query.Arguments)
+	if p.reusable {
+		p.queries = mapSlice(p.queries, func(q *pgx.QueuedQuery) *pgx.QueuedQuery {
+			return &pgx.QueuedQuery{SQL: q.SQL, Arguments: q.Arguments, Fn: q.Fn} // without pgx's state for the old connection
 		})
+	} else if err := d.call(ctx, p.queue); err != nil {
+		return failed(ctx, retry.Failure{Phase: retry.PhaseQueue, Err: err})
 	}
-	return nil
-}
-
-// late reports whether something was queued after the handler had returned.
-func (p *pipeline) late() bool { return p.batch.Len() != p.queued }
-
-// copies makes queries that can be sent: pgx keeps in one what it has learned about it on the connection it was sent on.
-func copies(queries []*pgx.QueuedQuery) []*pgx.QueuedQuery {
-	fresh := make([]*pgx.QueuedQuery, len(queries))
-	for i, q := range queries {
-		fresh[i] = &pgx.QueuedQuery{SQL: q.SQL, Arguments: q.Arguments, Fn: q.Fn}
-	}
-	return fresh
-}
-
-// formOf chooses the form. Callbacks must run before COMMIT. The implicit transaction is for statements that cannot end
-// one: a procedure or a DO block could, and savepoints and locks need a transaction block.
-func formOf(queries []*pgx.QueuedQuery, implicit bool) form {
-	implicit = implicit && len(queries) > 0
-	for _, q := range queries {
-		if q.Fn != nil {
-			return formCallbacks
+	p.reusable = true
+	return d.withTx(ctx, func(claimCtx context.Context, claim *span, tx *dbconn.Tx) attemptResult {
+		a := &pipelineAttempt{pipeline: p, d: d, tx: tx, framing: p.chooseFraming()}
+		if err := a.sendAndClaim(claimCtx); err != nil {
+			res := a.claimFailed(claimCtx, err)
+			claim.end(res.outcome, res.err)
+			return res
 		}
-		implicit = implicit && sqltext.Plain(q.SQL, q.Arguments)
-	}
-	if implicit {
-		return formImplicit
-	}
-	return formBlock
+		claim.end(0, nil)
+		return a.finish(ctx)
+	})
 }
 
-// handle is the handler for a transaction that is open already: the one in which an unknown COMMIT was found not to have
-// taken place.
 func (p *pipeline) handle(ctx context.Context, tx *handlertx.Tx) error {
 	if err := p.queue(ctx); err != nil {
 		return err
 	}
-	err := tx.SendBatch(ctx, &pgx.Batch{QueuedQueries: p.queries}).Close()
-	if err == nil && p.late() {
-		err = errQueuedLate
+	return cmp.Or(tx.SendBatch(ctx, &pgx.Batch{QueuedQueries: p.queries}).Close(), p.checkQueuedLate())
+}
+
+// queue calls the handler and validates its statements. It drops empty ones, which have no result in the simple protocol.
+func (p *pipeline) queue(ctx context.Context) error {
+	p.batch = &pgx.Batch{}
+	if err := p.fn(ctx, p.batch); err != nil {
+		return err
 	}
-	return err
+	p.queued, p.queries, p.doubtful = p.batch.Len(), nil, false
+	for i, q := range p.batch.QueuedQueries {
+		switch control := sqltext.Control(q.SQL); {
+		case control != "":
+			return fmt.Errorf("%w: statement %d of the pipeline is %s: remove it, because a pipeline is already a transaction",
+				ErrTxControl, i+1, control)
+		case sqltext.CopiesIn(q.SQL):
+			return handlertx.Misuse(fmt.Sprintf("txidem: statement %d of the pipeline is COPY FROM STDIN, which pipelines do "+
+				"not support: use CopyFrom in Process", i+1))
+		case !sqltext.Blank(q.SQL, q.Arguments):
+			p.queries = append(p.queries, q)
+			p.doubtful = p.doubtful || !sqltext.Contained(q.SQL, q.Arguments)
+		case q.Fn != nil:
+			return handlertx.Misuse(fmt.Sprintf("txidem: statement %d of the pipeline is empty but has a callback: remove it", i+1))
+		}
+	}
+	return nil
+}
+
+// checkQueuedLate detects a callback or goroutine that queued a statement after the handler returned.
+func (p *pipeline) checkQueuedLate() error {
+	if p.batch.Len() != p.queued {
+		return errQueuedLate
+	}
+	return nil
+}
+
+// framing is how a pipeline becomes a transaction.
+type framing int
+
+const (
+	implicitTx     framing = iota // no BEGIN: the server commits at the Sync after the statements
+	explicitTx                    // BEGIN and COMMIT around the statements
+	separateCommit                // COMMIT is sent after the callbacks have run
+)
+
+// chooseFraming uses an implicit transaction only for plain statements: a procedure or DO block could end it, and savepoints
+// and locks need a transaction block. TxOptions and Citus need a BEGIN too.
+func (p *pipeline) chooseFraming() framing {
+	implicit := p.Guarded() && len(p.queries) > 0 && p.g.cfg.TxOptions == pgx.TxOptions{} && !p.g.table.Layout.Sharded
+	for _, q := range p.queries {
+		if q.Fn != nil {
+			return separateCommit
+		}
+		implicit = implicit && sqltext.Plain(q.SQL, q.Arguments)
+	}
+	if implicit {
+		return implicitTx
+	}
+	return explicitTx
 }

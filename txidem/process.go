@@ -1,48 +1,41 @@
 package txidem
 
 import (
+	"cmp"
 	"context"
-	"database/sql"
 	"errors"
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/txidem/txidem-go/internal/dbconn"
 	"github.com/txidem/txidem-go/internal/handlertx"
+	"github.com/txidem/txidem-go/internal/retry"
 )
 
-// Handler does the work of one message through tx. See [Guard.Process].
+// Handler processes one message through tx. See [Guard.Process].
 type Handler = func(ctx context.Context, tx pgx.Tx) error
 
-// Process delivers one message to fn. It begins a transaction, claims the id in it, hands the transaction to fn and commits:
-// what fn writes through tx and the record of the message become visible together or not at all. Anything else that fn does
-// can happen more than once.
+// Process begins a transaction, claims the message id, calls fn with the transaction, and commits. What fn writes through tx
+// commits together with the message's record, and so happens exactly once. Anything else that fn does can be repeated.
 //
-// The result is nil with Processed, Duplicate (fn was not called) or Unguarded (id is empty, see [Config.RequireID]): ack
-// the message. Or it is an error: [Settle] says what to tell the broker. When fn returns an error, or panics, nothing is
-// stored, and the error comes back first in its chain, or the panic goes on.
+// The outcome is [Processed], [Duplicate] (fn was not called) or [Unguarded] (id is empty): ack the message. For an error,
+// [Settle] says what to do. If fn returns an error or panics, nothing is stored, and the error is returned or the panic
+// continues. If ctx ends, nothing is stored unless COMMIT was already sent.
 //
-// fn may be called several times in one delivery, each time with a new transaction; see [RetryPolicy]. tx is a pgx.Tx whose
-// Commit and Rollback are refused; see "The handler's transaction" in the package's documentation.
-//
-// Process is safe for concurrent use.
+// fn can be called more than once, each time with a new transaction; see [RetryPolicy]. It must not commit or roll back tx.
+// See docs/handlers.md.
 func (g *Guard) Process(ctx context.Context, id string, fn Handler, opts ...Option) (Outcome, error) {
-	if fn == nil {
-		return 0, handlertx.Setup("txidem: Process needs a handler, got nil")
+	if err := cmp.Or(needHandler("Process", fn != nil), g.readyForPgx()); err != nil {
+		return 0, err
 	}
-	d := &struct {
-		run    run
-		single single
-	}{} // one allocation
-	d.single = single{g: g, message: message{id: id}, fn: fn}
-	d.run.mode = &d.single
-	return d.run.observed(ctx, &d.single, opts)
+	s := &single{fn: fn}
+	return s.deliver(ctx, g, s, id, opts)
 }
 
-// Wrap makes a broker handler from h, over [Guard.Process]: nil means ack, because the message is processed or a duplicate,
-// and for an error [Settle] says what to tell the broker. id returns the message's id verbatim. The result is safe for
-// concurrent use if h is.
+// Wrap returns a message handler that calls h through [Guard.Process]. id returns the message's id. A nil result means that the
+// message can be acked; for an error, [Settle] says what to do. The handler is safe for concurrent use if h is.
 //
-// Wrap panics on a setup that cannot process messages: g, id or h is nil, g was made by [NewSQL], an option does not fit the
+// Wrap panics on a setup that cannot process messages: g, id or h is nil, g came from [NewSQL], an option does not fit the
 // message type or the layout, or the layout is partitioned and neither [Config.MessageTime] nor [TimeOf] is set.
 func Wrap[M any](
 	g *Guard, id func(M) string, h func(context.Context, pgx.Tx, M) error, opts ...Option,
@@ -50,95 +43,91 @@ func Wrap[M any](
 	if g == nil || id == nil || h == nil {
 		panic("txidem: Wrap needs a guard, an id function and a handler")
 	}
-	o := collect(nil, opts)
-	g.mustTransact("Wrap", o)
-	facts := factsFor[M]("Wrap", o)
+	mustSetUp("Wrap", g.readyForPgx())
+	extract := mustExtractors[M]("Wrap", g.table, collect(nil, opts))
 	return func(ctx context.Context, msg M) error {
 		run := func(ctx context.Context, tx pgx.Tx) error { return h(ctx, tx, msg) }
-		_, err := g.Process(ctx, id(msg), run, facts.of(msg, opts)...)
+		_, err := g.Process(ctx, id(msg), run, extract.options(msg, opts)...)
 		return err
 	}
 }
 
-// observed delivers one message, and tells the observer.
-func (r *run) observed(ctx context.Context, s *single, opts []Option) (Outcome, error) {
-	usable := s.g.pooled
-	if s.db != nil {
-		usable = s.g.ready
+func needHandler(caller string, given bool) error {
+	if given {
+		return nil
 	}
-	if err := usable(); err != nil {
-		return 0, err
-	}
-	r.g = s.g
-	r.event.Consumer, r.event.ID, r.event.tracer = s.g.cfg.Consumer, s.id, s.g.cfg.Tracer
-	o := collect(s.g.cfg.Observer, opts)
-	return r.event.deliver(ctx, o.observer, func(ctx context.Context) (_ Outcome, err error) {
-		if s.hasID, err = s.g.admit(ctx, s.id); err != nil {
+	return handlertx.Setup("txidem: " + caller + " needs a handler, got nil")
+}
+
+// single is the mode of Process. The other modes for one message embed it.
+type single struct {
+	message
+	fn     Handler
+	replay bool
+	pool   *dbconn.Pool // RunSQL's, which replaces the Guard's
+
+	// run replaces delivery.run for ProcessResult, which also needs the two fields below.
+	run        func(context.Context, *delivery) attemptResult
+	found      bool // the outcome is the verdict on an existing record
+	mismatched bool // that record has a different fingerprint
+}
+
+// deliver admits the message, makes the attempts of mode m, and waits for replication.
+func (s *single) deliver(ctx context.Context, g *Guard, m mode, id string, opts []Option) (Outcome, error) {
+	o := collect(g.cfg.Observer, opts)
+	d := &delivery{g: g, mode: m, mon: newMonitor(&g.cfg, id, o)}
+	d.mon.Replay = s.replay
+	return d.mon.deliver(ctx, func(ctx context.Context) (_ Outcome, err error) {
+		if s.message, err = g.admit(ctx, id, o); err != nil {
 			return 0, err
 		}
-		if err := o.misfit(false, 1); err != nil {
-			return 0, err
-		}
-		if err := s.g.describe(&s.message, &o.facts, 0); err != nil {
-			return 0, err
-		}
+		s.Replayed = s.replay
 		var res attemptResult
-		if s.hasID && s.read != nil {
-			res.outcome, res.err = s.deliverResult(ctx, r, o.fallback)
+		if s.run != nil {
+			res = s.run(ctx, d)
 		} else {
-			res = r.deliver(ctx)
+			res = d.run(ctx)
 		}
 		if res.err == nil {
-			res.err = s.awaitReplication(ctx)
+			res.err = g.standbys.AwaitMessage(ctx, cmp.Or(s.pool, g.table.Pool), &s.Message)
 		}
-		r.event.TooOld = s.late
-		return outcomeOf(res.outcome, lasting(&s.message, res.err))
+		d.mon.TooOld = s.AnyAge
+		return outcomeOf(res.outcome, s.FinalError(res.err))
 	})
 }
 
-// single is the mode of one message and its handler.
-type single struct {
-	message
-	g     *Guard
-	fn    Handler
-	read  func(stored []byte) error // decodes the result for a duplicate; nil except in ProcessResult
-	hasID bool
-	found bool // the outcome is that of a record which was there
-
-	mismatched bool    // the record that was there has another fingerprint
-	db         *sql.DB // of RunSQL, which uses it instead of the Guard's pool
-}
-
-func (s *single) attempt(ctx context.Context, r *run) attemptResult {
-	res := r.transact(ctx, s)
-	if res.decision == finalHandler && errors.Is(res.err, handlertx.ErrRoleSuspected) {
-		res.decision = rerun
+func (s *single) attempt(ctx context.Context, d *delivery) attemptResult {
+	res := d.transact(ctx, s)
+	if res.decision == retry.StopMessage && errors.Is(res.err, handlertx.ErrRoleSuspected) {
+		res.decision = retry.Rerun // see handlertx.RoleSwitch
 	}
 	return res
 }
 
-func (s *single) guarded() bool { return s.hasID }
-
-func (s *single) claimed() (string, []string) { return s.id, nil }
-
-func (s *single) committed(server serverID) { s.server = server }
-
-func (s *single) open(ctx context.Context, t *transaction, before history) (bool, Outcome, error) {
-	if !s.hasID {
-		err := s.g.beginUnguarded(ctx, t)
-		return err == nil, 0, err
-	}
-	claimed, err := s.g.begin(ctx, t, &s.g.beginning, &s.message)
-	if err != nil || claimed {
-		return err == nil, 0, err
-	}
-	found, err := s.g.lookAndRollback(ctx, t, &s.message)
+func (s *single) begin(ctx context.Context, tx *dbconn.Tx, before history) (Outcome, error) {
+	claimed, err := s.g.table.Begin(ctx, tx, s.g.txOptions, &s.Message)
 	if err != nil {
-		return false, 0, err
+		return 0, s.claimError(ctx, err)
 	}
-	outcome, err := s.g.verdict(found, &s.message, before)
+	if claimed {
+		return Claimed, nil
+	}
+	found, err := s.g.table.LookupAndRollback(ctx, tx, &s.Message)
+	if err != nil {
+		return 0, err
+	}
+	outcome, err := s.verdict(found, before)
 	s.found, s.mismatched = err == nil, errors.Is(err, ErrFingerprintMismatch)
-	return false, outcome, err
+	return outcome, err
 }
 
 func (s *single) handle(ctx context.Context, tx *handlertx.Tx) error { return s.fn(ctx, tx) }
+
+func (s *single) committed(server dbconn.ServerID) { s.Server = server }
+
+func (s *single) claimedIDs() []string {
+	if !s.Guarded() {
+		return nil
+	}
+	return []string{s.ID}
+}

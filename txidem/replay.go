@@ -1,77 +1,53 @@
 package txidem
 
 import (
+	"cmp"
 	"context"
-	"errors"
 
-	"github.com/jackc/pgx/v5"
-
-	"github.com/txidem/txidem-go/internal/handlertx"
+	"github.com/txidem/txidem-go/internal/dbconn"
+	"github.com/txidem/txidem-go/internal/fault"
 )
 
-// Replay is [Guard.Process] for an operator who has a message processed once more, on purpose: after a correction of the
-// handler, or of the data it wrote. The record of the first time is replaced in the transaction of fn, so that a replay that
-// fails leaves it as it was. A message without a record is processed as by Process, however old it is. A copy in flight is
-// waited for and then replayed; past [Config.InFlightWait], and for a message that is leased, Replay returns ErrInFlight.
-// The observer is told by [DeliveryEvent.Replay].
+// Replay is [Guard.Process] for a message that must run again, for example after a fix to its handler. Every call runs fn,
+// however old the message is. The first effect is not undone: fn must replace it or add to it. The record is replaced in fn's
+// transaction, so a failed replay changes nothing. [DeliveryEvent.Replay] is set.
 //
-// The first effect is still there: fn has to replace it, or add to it. Replay is safe for concurrent use, and each call
-// runs fn. When it ends in [ErrCommitUnknown], look for the effect before calling it again.
+// Replay waits up to [Config.InFlightWait] for a concurrent delivery, and returns [ErrInFlight] for a leased message. After
+// [ErrCommitUnknown], check for the effect before calling it again. It discards a stored result: to get a new one, call
+// [Guard.Forget] and [ProcessResult] instead.
 //
-// A message that [ProcessResult] has answered has no answer after a replay: forget it instead, and call ProcessResult.
-//
-// A message of BabelQueue that was sent again by Redrive with its option Bypass says so to the handler of its App. When the
-// broker redelivers that message, it is replayed once more:
+// BabelQueue's Redrive with Bypass marks a message as a replay. Each redelivery of that message is replayed too:
 //
 //	if babelqueue.IsReplay(ctx) {
 //		_, err := guard.Replay(ctx, id, fn)
 //		return err
 //	}
 func (g *Guard) Replay(ctx context.Context, id string, fn Handler, opts ...Option) (Outcome, error) {
-	if fn == nil {
-		return 0, handlertx.Setup("txidem: Replay needs a handler, got nil")
+	if err := cmp.Or(needHandler("Replay", fn != nil), g.readyForPgx()); err != nil {
+		return 0, err
 	}
-	p := &replay{single{g: g, message: message{id: id, replayed: true}, fn: fn}}
-	r := run{mode: p}
-	r.event.Replay = true
-	return r.observed(ctx, &p.single, opts)
+	r := &replay{single{fn: fn, replay: true}}
+	return r.deliver(ctx, g, r, id, opts)
 }
 
-// replay is the mode of a message that is processed whether or not it has a record.
+// replay is the mode of Replay.
 type replay struct{ single }
 
-func (p *replay) attempt(ctx context.Context, r *run) attemptResult { return r.transact(ctx, p) }
+func (r *replay) attempt(ctx context.Context, d *delivery) attemptResult { return d.transact(ctx, r) }
 
-// open has the claim clear the record that was there before this delivery. When a COMMIT is unknown that is the one from
-// before it, so that the record which that COMMIT may have made stays.
-func (p *replay) open(ctx context.Context, t *transaction, before history) (bool, Outcome, error) {
-	if p.hasID && !before.commitSent {
-		if err := p.find(ctx, t); err != nil {
-			return false, 0, err
+// begin makes the claim replace the existing record. After an unknown COMMIT it keeps the earlier target, so that a record
+// which that COMMIT created is not replaced.
+func (r *replay) begin(ctx context.Context, tx *dbconn.Tx, before history) (Outcome, error) {
+	if r.Guarded() && !before.commitSent {
+		if err := r.g.table.MarkStale(ctx, dbconn.Pgx(tx.Conn), &r.Message); err != nil {
+			return 0, err
 		}
 	}
-	opened, outcome, err := p.single.open(ctx, t, before)
-	if outcome != Duplicate {
-		return opened, outcome, err
+	if outcome, err := r.single.begin(ctx, tx, before); outcome != Duplicate {
+		return outcome, err
 	}
-	if p.missed++; p.missed > maxMissed {
-		return false, 0, p.g.inFlight(p.id, "copies of it are processed one after the other")
+	if r.misses++; r.misses > maxMisses {
+		return 0, r.g.inFlight(r.ID, nil, "other deliveries keep replacing its record")
 	}
-	return false, 0, errClaimAgain // a copy was processed meanwhile
-}
-
-// find looks when the message was processed.
-func (p *replay) find(ctx context.Context, t *transaction) error {
-	ctx, cancel := context.WithTimeout(ctx, p.g.claimTime())
-	defer cancel()
-	var processed int64
-	err := pgxRow(t.conn)(ctx, p.g.statements(&p.message).Processed, p.g.key(&p.message), into(&processed))
-	if errors.Is(err, pgx.ErrNoRows) {
-		return nil
-	}
-	if err != nil {
-		return p.g.explain(ctx, lookingAtRecord, err)
-	}
-	p.stale = fromMicros(processed)
-	return nil
+	return 0, fault.ErrClaimAgain // another delivery committed in between
 }

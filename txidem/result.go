@@ -1,6 +1,7 @@
 package txidem
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -8,22 +9,26 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/txidem/txidem-go/internal/dbconn"
 	"github.com/txidem/txidem-go/internal/handlertx"
+	"github.com/txidem/txidem-go/internal/layout"
+	"github.com/txidem/txidem-go/internal/msgid"
 	"github.com/txidem/txidem-go/internal/pgerr"
+	"github.com/txidem/txidem-go/internal/resultjson"
 )
 
-// MaxResult is the length of the longest result that [ProcessResult] stores, in bytes: a megabyte.
+// MaxResult is the maximum size of a result that [ProcessResult] stores: 1 MiB.
 const MaxResult = 1 << 20
 
-// ResultError says why the result of a message cannot be stored, or cannot be given to a duplicate. It is not [Retryable].
+// ResultError reports a result that cannot be stored, or cannot be returned for a duplicate. It is permanent.
 type ResultError struct {
 	ID      string // the message id, verbatim
 	Problem string // what is wrong
-	Err     error  // the codec's own error, or nil
+	Err     error  // the codec's error, or nil
 }
 
 func (e *ResultError) Error() string {
-	text := fmt.Sprintf("txidem: the result of id %s %s", shown(e.ID), e.Problem)
+	text := fmt.Sprintf("txidem: the result of id %q %s", msgid.Truncate(e.ID), e.Problem)
 	if e.Err != nil {
 		text += ": " + e.Err.Error()
 	}
@@ -32,14 +37,14 @@ func (e *ResultError) Error() string {
 
 func (e *ResultError) Unwrap() error { return e.Err }
 
-// ResultCodec turns results into bytes and back. Unmarshal has to refuse what does not fit v: a duplicate would have an
-// answer with holes in it otherwise.
+// ResultCodec encodes and decodes results. Unmarshal must reject data that does not fit v, or a duplicate could receive an
+// incomplete result.
 type ResultCodec interface {
 	Marshal(v any) ([]byte, error)
 	Unmarshal(data []byte, v any) error
 }
 
-// WithResultCodec has [ProcessResult] store results in another form than JSON, such as that of protocol buffers.
+// WithResultCodec makes [ProcessResult] store results in a format other than JSON, such as Protocol Buffers.
 func WithResultCodec(c ResultCodec) Option { return option(func(o *options) { o.codec = c }) }
 
 // WithFingerprintFallback lets [ProcessResult] accept a duplicate whose fingerprint differs, for messages that can be encoded
@@ -49,16 +54,14 @@ func WithFingerprintFallback(matches func(result []byte) bool) Option {
 	return option(func(o *options) { o.fallback = matches })
 }
 
-// ProcessResult is [Guard.Process] for a command that is answered: what fn returns is stored with the record, in the
-// transaction of fn, and every duplicate is given it, for as long as the record is kept. A client that repeats its request,
-// since the answer was lost, has the same one.
+// ProcessResult is [Guard.Process] for a handler that returns a result. It stores the result with the record, in the same
+// transaction, and returns it for every duplicate. A client that retries a request therefore gets the same response.
 //
-// The result is stored as JSON, of a megabyte at most ([MaxResult]), or by [WithResultCodec]. One that is larger, or cannot
-// be encoded and read back, is a [*ResultError], and nothing of the message is stored. So is the result for a duplicate when
-// the message was processed by another method, without one, or when R has changed so that a field would be added, lost or
-// altered.
+// Results are stored as JSON, unless [WithResultCodec] is given. If one exceeds [MaxResult] or cannot be encoded and read back,
+// the error is a [*ResultError] and nothing is stored. A duplicate gets a ResultError if the message was processed without a
+// result, or if R has changed so that a field would be added, lost or altered.
 //
-// Every caller, the first included, gets the value that was read back: unexported fields are zero, invalid UTF-8 is U+FFFD,
+// Every caller, including the first, gets the value that was read back: unexported fields are zero, invalid UTF-8 is U+FFFD,
 // and in an any a struct is a map and a number a float64. If that would round a number, such as an id above 2^53, all
 // those numbers are json.Number instead.
 //
@@ -66,162 +69,146 @@ func WithFingerprintFallback(matches func(result []byte) bool) Option {
 // and deferred triggers still see fn's role. A role set inside a database function is detected when the Guard is first denied
 // the write, and that delivery runs fn again.
 //
-// ProcessResult needs the columns of version 3 of package migrations, and UPDATE on the table. During a move to a
-// partitioned table, it needs both on [Config.Former] too.
+// ProcessResult needs schema version 3 and UPDATE on the table, and also on [Config.Former] during a move to partitions.
 func ProcessResult[R any](
 	ctx context.Context, g *Guard, id string, fn func(context.Context, pgx.Tx) (R, error), opts ...Option,
 ) (R, Outcome, error) {
-	var result, none R
-	if fn == nil {
-		return none, 0, handlertx.Setup("txidem: ProcessResult needs a handler, got nil")
+	var none R
+	if err := cmp.Or(needHandler("ProcessResult", fn != nil), g.readyForPgx()); err != nil {
+		return none, 0, err
 	}
-	form := resultForm[R]{id: id, codec: collect(nil, opts).codec}
-	outcome, err := g.processResult(ctx, id, func(ctx context.Context, tx pgx.Tx) (data []byte, err error) {
-		if result, err = fn(ctx, tx); err != nil || id == "" {
-			return nil, err
+	r := &resultCall[R]{opts: collect(nil, opts)}
+	r.fn = func(ctx context.Context, tx pgx.Tx) (err error) {
+		if r.value, err = fn(ctx, tx); err != nil || !r.Guarded() {
+			return err
 		}
-		data, result, err = form.encode(result)
-		return data, err
-	}, func(stored []byte) (err error) {
-		result, err = form.decode(stored)
-		return err
-	}, opts)
+		return r.store(ctx, tx)
+	}
+	if id != "" {
+		r.run = r.runOrLoad
+	}
+	outcome, err := r.deliver(ctx, g, &r.single, id, opts)
 	if err != nil {
 		return none, 0, err
 	}
-	return result, outcome, nil
+	return r.value, outcome, nil
 }
 
-// processResult processes a message whose handler returns what is to be stored. read is given what is stored, unless that is
-// what the handler has just returned.
-func (g *Guard) processResult(
-	ctx context.Context, id string, fn func(context.Context, pgx.Tx) ([]byte, error), read func([]byte) error, opts []Option,
-) (Outcome, error) {
-	s := &single{g: g, message: message{id: id}, read: read}
-	s.fn = func(ctx context.Context, tx pgx.Tx) error {
-		data, err := fn(ctx, tx)
-		if err != nil || !s.hasID {
-			return err
-		}
-		return g.storeResult(ctx, tx, &s.message, data)
+// ValidateResults returns an [ErrMisuse] if [ProcessResult] with these options would fail for every message with an id: the
+// Guard came from [NewSQL], its layout cannot store results, or it is partitioned and has no source of message times. Call it
+// at startup. It sends nothing to the server; see [Guard.Check] for that.
+func (g *Guard) ValidateResults(opts ...Option) error {
+	if err := g.readyForPgx(); err != nil {
+		return err
 	}
-	r := run{mode: s}
-	return r.observed(ctx, s, opts)
+	o := collect(nil, opts)
+	return cmp.Or(g.table.Require(layout.Results), o.validate(), o.supportedBy(g.table))
 }
 
-// deliverResult delivers a message of ProcessResult, and reads the stored result if it finds a record.
-func (s *single) deliverResult(ctx context.Context, r *run, fallback func([]byte) bool) (Outcome, error) {
-	if err := s.g.extended("results"); err != nil {
-		return 0, err
+var errResultGone = errors.New("txidem: the record was removed before its result could be read: retry the message")
+
+// resultCall is one call of ProcessResult.
+type resultCall[R any] struct {
+	single
+	opts  *options
+	value R
+}
+
+// runOrLoad makes the attempts, and loads the stored result if they find a record.
+func (r *resultCall[R]) runOrLoad(ctx context.Context, d *delivery) attemptResult {
+	if err := r.g.table.Require(layout.Results); err != nil {
+		return attemptResult{err: err}
 	}
-	res := r.deliver(ctx)
+	res := d.run(ctx)
 	var mismatch error
-	if s.mismatched && fallback != nil {
-		// Confirm the duplicate without the fingerprint. If the record is gone by then, none may be made without one.
-		mismatch, s.print = res.err, nil
-		s.fn = func(context.Context, pgx.Tx) error { return s.g.keyed(errResultGone, s.id) }
-		res = r.deliver(ctx)
+	if r.mismatched && r.opts.fallback != nil {
+		// Confirm the duplicate without the fingerprint. If the record is gone by then, none may be created without one.
+		mismatch, r.Fingerprint = res.err, nil
+		r.fn = func(context.Context, pgx.Tx) error { return r.withKey(errResultGone) }
+		res = d.run(ctx)
 	}
-	if res.err != nil || !s.found {
-		return res.outcome, res.err
+	if res.err != nil || !r.found {
+		return res
 	}
-	switch stored, err := s.g.loadResult(ctx, &s.message); {
+	switch stored, err := r.load(ctx); {
 	case err != nil:
-		return 0, err
-	case mismatch != nil && (stored == nil || !fallback(stored)):
-		return 0, mismatch
+		res.err = err
+	case mismatch != nil && (stored == nil || !r.opts.fallback(stored)):
+		res.err = mismatch
 	case stored == nil:
-		return 0, Permanent(&ResultError{ID: s.id, Problem: "is not there: it was processed without one"})
+		res.err = r.reject("is missing: the message was processed without ProcessResult", nil)
 	default:
-		return res.outcome, s.read(stored)
+		res.err = r.decode(stored)
 	}
+	return res
 }
 
-func (g *Guard) storeResult(ctx context.Context, tx pgx.Tx, m *message, data []byte) error {
-	err := g.roles.Run(ctx, tx, func() error {
-		tag, err := tx.Exec(ctx, g.results.Store, append(g.key(m), data)...)
+func (r *resultCall[R]) store(ctx context.Context, tx pgx.Tx) error {
+	data, err := r.encode()
+	if err != nil {
+		return err
+	}
+	t := r.g.table
+	err = r.g.roles.Run(ctx, tx, func() error {
+		tag, err := tx.Exec(ctx, t.Results.Store, t.KeyArgs(&r.Message, data)...)
 		if err == nil && tag.RowsAffected() == 0 {
-			return handlertx.RowMissing(g.keyed(ErrNoRecord, m.id))
+			return handlertx.RowMissing(r.withKey(ErrNoRecord))
 		}
 		return err
 	})
-	switch {
-	case pgerr.State(err) == pgerr.AbortedTransaction, err != nil && lost(tx):
-		return nil // the handler has hidden a failure, or the connection is lost: COMMIT finds it, and its cause
-	case err != nil:
-		return g.explain(ctx, "store the result", err)
-	default:
-		return nil
+	if restricted, ok := tx.(*handlertx.Tx); ok && restricted.Use().Lost != nil || pgerr.State(err) == pgerr.AbortedTransaction {
+		return nil // the commit reports the lost connection or the swallowed error, with its cause
 	}
+	return t.Explain(ctx, "store the result", err)
 }
 
-// lost reports whether a statement of the handler's transaction has lost the connection. To ask its Conn would look as if
-// the handler had used that.
-func lost(tx pgx.Tx) bool {
-	handed, ok := tx.(*handlertx.Tx)
-	return ok && handed.Use().Lost != nil
-}
-
-// errResultGone: the message was forgotten, or has expired, between the claim that found it and the look at its result.
-var errResultGone = errors.New("txidem: the record has just been removed: have the message redelivered")
-
-// loadResult returns nil for a message that was processed without a result.
-func (g *Guard) loadResult(ctx context.Context, m *message) (data []byte, err error) {
-	ctx, cancel := withGrace(ctx)
+// load returns nil for a message that was processed without a result.
+func (r *resultCall[R]) load(ctx context.Context) (data []byte, err error) {
+	ctx, cancel := dbconn.GraceContext(ctx)
 	defer cancel()
-	err = g.withRetry(ctx, func(s session) error {
-		return s.query(ctx, g.results.Load, g.key(m), func(row scanner) error { return row.Scan(&data) })
-	})
-	switch {
-	case errors.Is(err, pgx.ErrNoRows):
-		return nil, g.keyed(errResultGone, m.id)
-	case err != nil:
-		return nil, g.explain(ctx, "read the result", err)
-	default:
-		return data, nil
+	t := r.g.table
+	err = t.Pool.Do(ctx, func(s dbconn.Session) error { return s.Row(ctx, t.Results.Load, t.KeyArgs(&r.Message)...).Scan(&data) })
+	if errors.Is(err, pgx.ErrNoRows) {
+		return nil, r.withKey(errResultGone)
 	}
+	return data, t.Explain(ctx, "read the result", err)
 }
 
-// resultForm is how the results of a message are stored.
-type resultForm[R any] struct {
-	id    string
-	codec ResultCodec // nil for JSON
-}
-
-// encode also returns what a duplicate will read, so that everybody has the same answer.
-func (f resultForm[R]) encode(result R) (data []byte, read R, err error) {
-	if f.codec == nil {
-		data, read, err = encodeJSON(result)
+// encode returns the bytes to store, and replaces the value with what a duplicate will read from them.
+func (r *resultCall[R]) encode() (data []byte, err error) {
+	if r.opts.codec == nil {
+		data, r.value, err = resultjson.Encode(r.value, MaxResult)
 	} else {
-		data, err = f.codec.Marshal(result)
+		data, err = r.opts.codec.Marshal(r.value)
 	}
 	switch {
 	case err != nil:
-		return nil, read, f.refuse("cannot be encoded", err)
+		return nil, r.reject("cannot be encoded", err)
 	case len(data) > MaxResult:
-		return nil, read, f.refuse(fmt.Sprintf("has %d bytes, and at most %d are stored: store it elsewhere, and return where",
+		return nil, r.reject(fmt.Sprintf("has %d bytes, and the limit is %d: store it elsewhere and return a reference",
 			len(data), MaxResult), nil)
-	case f.codec == nil:
-		return data, read, nil
+	case r.opts.codec == nil:
+		return data, nil
 	case data == nil:
-		data = []byte{} // NULL is none
+		data = []byte{} // NULL would mean no result
 	}
-	read, err = f.decode(data)
-	return data, read, err
+	return data, r.decode(data)
 }
 
-func (f resultForm[R]) decode(data []byte) (result R, err error) {
-	if f.codec == nil {
-		_, err = jsonComparison{}.decode(data, &result)
+func (r *resultCall[R]) decode(data []byte) (err error) {
+	var value R
+	if r.opts.codec == nil {
+		value, err = resultjson.Decode[R](data)
 	} else {
-		err = f.codec.Unmarshal(data, &result)
+		err = r.opts.codec.Unmarshal(data, &value)
 	}
 	if err != nil {
-		return result, f.refuse(fmt.Sprintf("does not fit into a %s", reflect.TypeFor[R]()), err)
+		return r.reject(fmt.Sprintf("does not fit into a %s", reflect.TypeFor[R]()), err)
 	}
-	return result, nil
+	r.value = value
+	return nil
 }
 
-func (f resultForm[R]) refuse(problem string, err error) error {
-	return Permanent(&ResultError{ID: f.id, Problem: problem, Err: err})
+func (r *resultCall[R]) reject(problem string, err error) error {
+	return Permanent(&ResultError{ID: r.ID, Problem: problem, Err: err})
 }

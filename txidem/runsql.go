@@ -1,227 +1,105 @@
 package txidem
 
 import (
+	"cmp"
 	"context"
 	"database/sql"
-	"database/sql/driver"
 	"errors"
-	"fmt"
-	"io"
-	"net"
-	"strings"
 
-	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgconn"
-
+	"github.com/txidem/txidem-go/internal/dbconn"
+	"github.com/txidem/txidem-go/internal/fault"
 	"github.com/txidem/txidem-go/internal/handlertx"
 	"github.com/txidem/txidem-go/internal/pgerr"
 	"github.com/txidem/txidem-go/internal/poolwatch"
-	"github.com/txidem/txidem-go/internal/sqlgen"
+	"github.com/txidem/txidem-go/internal/record"
+	"github.com/txidem/txidem-go/internal/retry"
 )
 
-// RunSQL is [Guard.Process] for programs whose handlers work through database/sql, be it with sqlx, GORM, bun or ent: it
-// begins a transaction of db, claims the message in it, hands it to fn and commits, with the same outcomes, attempts and
-// answers to a COMMIT of unknown outcome. g is made by New or NewSQL, and only says who processes what; opts are for the
-// transaction, nil for the defaults, and in place of [Config.TxOptions].
+// RunSQL is [Guard.Process] for handlers that use database/sql, directly or through sqlx, GORM, bun or ent. It begins the
+// transaction on db, with opts instead of [Config.TxOptions]; nil means the defaults. g can come from New or NewSQL. Outcomes,
+// retries and the resolution of an unknown COMMIT are the same.
 //
-// What database/sql cannot give is the guard around the transaction: that fn must not call Commit or Rollback is found out
-// when it has returned, and a statement that ran at the same time as another is the driver's business. A delivery takes five
-// round trips with one statement, where Process takes three. Drivers other than pgx report fewer details, so that an error
-// may end a delivery which Process would try again. lib/pq does not end with ctx while the server is silent: it waits until
-// the connection breaks.
+// A *sql.Tx cannot be restricted, so a Commit or Rollback by fn is detected only after fn returns. A handler with one statement
+// takes five round trips instead of three. Drivers other than pgx report fewer details, so some errors are not retried. lib/pq
+// ignores ctx while the server is unresponsive. See docs/database-sql.md.
 func RunSQL(
 	ctx context.Context, db *sql.DB, opts *sql.TxOptions, g *Guard, id string,
 	fn func(ctx context.Context, tx *sql.Tx) error, options ...Option,
 ) (Outcome, error) {
-	switch {
+	switch err := cmp.Or(needHandler("RunSQL", fn != nil), g.ready()); {
 	case db == nil:
 		return 0, handlertx.Setup("txidem: RunSQL needs a *sql.DB, got nil")
-	case fn == nil:
-		return 0, handlertx.Setup("txidem: RunSQL needs a handler, got nil")
 	case opts != nil && opts.ReadOnly:
-		return 0, handlertx.Setup("txidem: RunSQL: the transaction is to be read only, and the claim is a write")
+		return 0, handlertx.Setup("txidem: RunSQL: the transaction cannot be read only, because the claim is a write")
+	case err != nil:
+		return 0, err
 	}
-	s := &overSQL{single: single{g: g, message: message{id: id}, db: db}, opts: opts, fn: fn}
-	r := run{mode: s}
-	return r.observed(ctx, &s.single, options)
+	pool := *g.table.Pool
+	pool.Pgx, pool.SQL = nil, db
+	s := &sqlMode{single: single{pool: &pool}, opts: opts, fn: fn}
+	return s.deliver(ctx, g, s, id, options)
 }
 
-// overSQL is the mode of one message in a transaction of database/sql.
-type overSQL struct {
+// sqlMode is the mode of RunSQL.
+type sqlMode struct {
 	single
 	opts *sql.TxOptions
 	fn   func(ctx context.Context, tx *sql.Tx) error
 }
 
-// sqlTx is a transaction whose context ends with that of what is being done, and not with that of the delivery: database/sql
-// would roll back and close the connection by itself then. BEGIN, COMMIT and ROLLBACK have no context of their own.
-type sqlTx struct {
-	*sql.Tx
-	on  session
-	end context.CancelFunc
-}
-
-// within runs one of them, until ctx ends.
-func (t *sqlTx) within(ctx context.Context, fn func() error) error {
-	stop := context.AfterFunc(ctx, t.end)
-	defer stop()
-	return fn()
-}
-
-func (s *overSQL) begin(ctx context.Context, conn *sql.Conn) (*sqlTx, error) {
-	lasting, end := context.WithCancel(context.WithoutCancel(ctx))
-	t := &sqlTx{on: session{sql: conn}, end: end}
-	err := t.within(ctx, func() (err error) {
-		t.Tx, err = conn.BeginTx(lasting, s.opts)
-		return err
-	})
+// attempt is delivery.transact for database/sql. Package poolwatch finds it in stack traces by its name.
+func (s *sqlMode) attempt(ctx context.Context, d *delivery) attemptResult {
+	untraced := d.claimContext(ctx) // COMMIT inherits the values of BEGIN's context, and is not part of the claim step
+	claimCtx, claim := d.mon.start(untraced, StepClaim)
+	defer claim.end(0, errPanicked)
+	conn, err := s.pool.SQL.Conn(untraced)
 	if err != nil {
-		end()
-		return nil, withContext(ctx, "BEGIN", err)
-	}
-	return t, nil
-}
-
-// rollback reports whether the connection was lost. After the end of the transaction it does nothing.
-func (t *sqlTx) rollback() (lost error) {
-	ctx, cancel := context.WithTimeout(context.Background(), endLimit)
-	defer cancel()
-	defer t.end()
-	if err := t.within(ctx, t.Rollback); lostSQL(err) {
-		return err
-	}
-	return nil
-}
-
-// attempt makes one attempt.
-func (s *overSQL) attempt(ctx context.Context, r *run) attemptResult {
-	opening := r.opening(ctx)
-	claiming, claim := r.event.begin(opening, StepClaim, &r.event.Claim)
-	defer claim.unfinished()
-	conn, err := s.db.Conn(opening)
-	if err != nil {
-		err = noConnection(opening, err)
+		err = fault.NoConnection(untraced, err)
 		claim.end(0, err)
-		return r.notOpened(opening, err, brokenSQL(err))
+		return d.claimFailed(untraced, err, pgerr.BrokenConn(err))
 	}
-	defer conn.Close()                //nolint:errcheck // gives it back
-	tx, err := s.begin(opening, conn) // COMMIT has the values of this context too
+	defer conn.Close() //nolint:errcheck // returns it to the pool
+	session := dbconn.SQLSession(conn)
+	tx, err := dbconn.BeginSQL(untraced, conn, s.opts)
 	if err != nil {
 		claim.end(0, err)
-		return r.notOpened(opening, session{sql: conn}.discardIfReadOnly(opening, err), brokenSQL(err))
+		return d.claimFailed(untraced, session.DiscardIfReadOnly(untraced, err), pgerr.BrokenConn(err))
 	}
-	defer tx.rollback() //nolint:errcheck // for a panic; does nothing after the end
-	opened, outcome, err := s.claim(claiming, tx.Tx, r.history())
-	claim.end(outcome, err)
-	if !opened {
-		lost := tx.rollback()
-		if err != nil {
-			return r.notOpened(opening, tx.on.discardIfReadOnly(opening, err), lost != nil)
-		}
+	defer tx.Rollback() //nolint:errcheck // the result is already known
+
+	outcome, err := s.claimIn(claimCtx, dbconn.SQL(tx.Tx), d.history())
+	claim.endClaim(outcome, err)
+	switch {
+	case err != nil:
+		lost := tx.Rollback()
+		return d.claimFailed(untraced, session.DiscardIfReadOnly(untraced, err), lost != nil)
+	case outcome != Claimed:
 		return attemptResult{outcome: outcome}
 	}
-	if res := r.rolledBack(ctx); res.err != nil {
+	if res := d.afterClaim(ctx); res.err != nil {
 		return res
 	}
-	return s.underClaim(ctx, r, tx)
+	return s.handleAndCommit(ctx, d, session, tx)
 }
 
-// committed keeps the server that commit has read: database/sql hides the warnings of COMMIT.
-func (s *overSQL) committed(serverID) {}
+func (s *sqlMode) claimIn(ctx context.Context, tx dbconn.Querier, before history) (Outcome, error) {
+	if err := s.g.table.DetectFormer(ctx, tx); err != nil {
+		return 0, err
+	}
+	return s.claim(ctx, tx, record.Owned, before)
+}
 
-// claim claims the message, or marks the transaction of one without an id.
-func (s *overSQL) claim(ctx context.Context, tx *sql.Tx, before history) (opened bool, outcome Outcome, err error) {
-	bounded, cancel := context.WithTimeout(ctx, s.g.claimTime())
-	defer cancel()
-	query := sqlRow(tx)
-	if !s.hasID {
-		err := query(bounded, s.g.sql.Mark, []any{s.g.idle}, scanNothing)
-		return err == nil, 0, err
-	}
-	if err := s.g.detectFormer(ctx, query); err != nil {
-		return false, 0, err
-	}
-	if clearing := s.g.clearing(&s.message, s.g.wait); clearing != nil {
-		err = query(bounded, s.g.statements(&s.message).Clear, clearing, func(row scanner) error {
-			return row.Scan(new(int64), new(string), new(int64))
-		})
-	}
-	claim, own := s.g.claims(&s.message)
-	if err == nil {
-		err = query(bounded, claim.One, append([]any{s.id, s.g.consumer, s.g.wait, s.g.idle}, own...), scanNothing)
-	}
-	if err == nil {
-		s.ours = true
-		return true, 0, nil
-	}
-	if !errors.Is(err, pgx.ErrNoRows) {
-		return false, 0, s.g.claimError(ctx, bounded.Err() != nil, s.id, err)
-	}
-	found, err := s.g.lookBy(ctx, &s.message, query)
+// handleAndCommit cannot see the handler's statements. So the delivery is doubtful whenever the transaction ends before
+// Commit has verified it.
+func (s *sqlMode) handleAndCommit(ctx context.Context, d *delivery, session dbconn.Session, tx *dbconn.SQLTx) attemptResult {
+	err := d.callInTx(ctx, poolwatch.SQL{DB: s.pool.SQL}, func(ctx context.Context) error { return s.fn(ctx, tx.Tx) })
 	if err != nil {
-		return false, 0, err
+		d.doubtful = true
+		lost := tx.Rollback()
+		err = session.DiscardIfReadOnly(ctx, err)
+		return failed(ctx, retry.Failure{Phase: retry.PhaseHandler, Err: err, Use: handlertx.Use{Lost: lost}, ConnClosed: lost != nil})
 	}
-	outcome, err = s.g.verdict(found, &s.message, before)
-	return false, outcome, err
-}
-
-// underClaim runs the handler and ends the transaction.
-func (s *overSQL) underClaim(ctx context.Context, r *run, tx *sqlTx) attemptResult {
-	holding := r.hold(ctx)
-	r.handlerRan = true
-	err := r.event.call(holding, func() error {
-		r.g.handlers.Enter(poolwatch.SQL{DB: s.db})
-		defer r.g.handlers.Leave()
-		return s.fn(holding, tx.Tx)
-	})
-	if err != nil {
-		r.doubtful = true // nobody has watched what it sent, and the mark cannot be asked for any more
-		lost := tx.rollback()
-		return r.handlerFailed(ctx, tx.on.discardIfReadOnly(ctx, err), handlertx.Use{Lost: lost}, lost != nil)
-	}
-	return r.commit(ctx, func(ctx context.Context) error {
-		err := s.commit(ctx, tx)
-		r.doubtful = r.doubtful || errors.Is(err, errConnLost)
-		return err
-	}, handlertx.Use{})
-}
-
-// commit makes sure that it is the claim's transaction which it commits. Its error says that nothing is stored, unless it is
-// a *commitUnknownError.
-func (s *overSQL) commit(ctx context.Context, tx *sqlTx) error {
-	if ctx.Err() != nil {
-		return fmt.Errorf("txidem: not committed, the context ended while the handler ran: %w", ctx.Err())
-	}
-	var mark int
-	err := sqlRow(tx.Tx)(ctx, sqlgen.AssertMarkOnServer, nil, func(row scanner) error { return row.Scan(&mark, s.server.dest()) })
-	switch {
-	case err == nil:
-		return afterSQLCommit(ctx, tx.within(ctx, tx.Commit))
-	case errors.Is(err, sql.ErrTxDone):
-		return handlertx.ErrEnded
-	case pgerr.State(err) == pgerr.AbortedTransaction:
-		return errHiddenFailure
-	case strings.Contains(err.Error(), sqlgen.GuardText):
-		return fmt.Errorf("%w: it was ended by a statement of the handler, and what is open now is another one", ErrTxControl)
-	case ctx.Err() != nil:
-		return fmt.Errorf("txidem: not committed, the context ended before COMMIT: %w", ctx.Err())
-	case tx.rollback() != nil:
-		return errConnLost
-	default:
-		return withContext(ctx, "before COMMIT", err)
-	}
-}
-
-// brokenSQL reports whether an error of BEGIN says that a connection of the pool was broken, so that the next one may do.
-// That there is none to be had, or that the driver refuses the options, is another matter.
-func brokenSQL(err error) bool {
-	var connecting *pgconn.ConnectError
-	var network net.Error
-	return !errors.As(err, &connecting) && (errors.Is(err, driver.ErrBadConn) || errors.Is(err, io.EOF) ||
-		errors.Is(err, io.ErrUnexpectedEOF) || errors.As(err, &network) || pgerr.Fatal(err))
-}
-
-// lostSQL reports whether an error of ROLLBACK says that the connection is gone.
-func lostSQL(err error) bool {
-	return err != nil && !errors.Is(err, sql.ErrTxDone) && (pgerr.State(err) == "" || pgerr.Fatal(err))
+	err = d.mon.traceErr(ctx, StepCommit, tx.Commit)
+	d.doubtful = d.doubtful || errors.Is(err, fault.ErrConnLost)
+	return d.afterCommit(ctx, err, handlertx.Use{}, tx.Server)
 }

@@ -15,7 +15,7 @@ const (
 	// Ack means that the message is finished.
 	Ack Action = iota + 1
 
-	// Redeliver means that the message is to be delivered again, after [Settlement.After].
+	// Redeliver means that the message should be retried after [Settlement.After].
 	Redeliver
 
 	// Park means that the error is permanent: store the message in a dead-letter queue, and then ack it.
@@ -36,7 +36,7 @@ func (a Action) String() string {
 	}
 }
 
-// Settlement is what [Settle] says.
+// Settlement is the result of [Settle].
 type Settlement struct {
 	Action Action // what to tell the broker
 
@@ -49,12 +49,12 @@ type Settlement struct {
 
 	// System is set when the failure is probably not the message's fault: the database is unavailable or read-only; a table,
 	// column or privilege is missing; or the error is marked with [Unavailable]. Action is Redeliver. Do not count the
-	// delivery towards a limit, and stop fetching until a retry of the message ends otherwise.
+	// delivery towards a limit, and stop fetching until a retry returns a different result.
 	System bool
 }
 
-// Settle says what a consumer tells its broker after a delivery that ended in err, nil included. deliveries is how often the
-// broker has delivered the message, this time included, or 0 if that is unknown. Delays follow the zero [Backoff].
+// Settle decides whether to ack, retry or dead-letter a message whose handler returned err. deliveries is how many times the
+// broker has delivered it, including this time, or 0 if that is unknown. Delays follow the zero [Backoff].
 //
 // The caller decides how many deliveries are too many: Park only follows from an error that is not [Retryable].
 func Settle(err error, deliveries int) Settlement { return Backoff{}.Settle(err, deliveries) }
@@ -104,4 +104,55 @@ func (b Backoff) Delay(failures int) time.Duration {
 
 func jitter(d time.Duration) time.Duration {
 	return d - rand.N(d/2+1) //nolint:gosec // jitter, not a secret
+}
+
+// Permanent marks a handler's error as one that every delivery would return, such as the violation of a business rule. It is
+// not [Retryable], and [Settle] returns [Park]. A batch is still split to isolate the message.
+//
+// It returns nil for nil. The error's text and chain are unchanged.
+func Permanent(err error) error {
+	if err == nil {
+		return nil
+	}
+	return fault.AsPermanent(err)
+}
+
+// Unavailable marks a handler's error as an outage of something that every message needs, such as a payment provider.
+// [Settle] sets [Settlement.System] for it, and the broker adapters pause until a retry returns a different result. Do not
+// use it for an error that one message can cause: that message would block the consumer.
+// txidem marks the outages of the connections that it takes itself.
+//
+// It returns nil for nil. The error's text and chain are unchanged.
+func Unavailable(err error) error {
+	if err == nil {
+		return nil
+	}
+	return fault.AsOutage(err)
+}
+
+// Retryable reports whether a redelivery can succeed. It is false for nil and for permanent errors: [ErrInvalidID],
+// [ErrTooOld], [ErrFromFuture], a handler's [ErrMisuse], and anything marked with [Permanent]. Such a message was not processed,
+// so dead-letter it rather than just acking it.
+//
+// It is true for everything else, including the handler's other errors and setup problems such as a missing table or privilege.
+// docs/errors.md has the full table.
+func Retryable(err error) bool { return fault.Retryable(err) }
+
+// The default delays. The minimum lets a failover make progress, and keeps a failing message from causing a busy loop.
+const (
+	minRetryAfter = time.Second
+	maxRetryAfter = time.Minute
+)
+
+// RetryAfter suggests a fixed delay before a redelivery: one second, or [InFlightError.Wait] if that is longer. It returns 0
+// for nil and for errors that are not [Retryable]. [Settle] returns a delay that grows.
+func RetryAfter(err error) time.Duration {
+	if !Retryable(err) {
+		return 0
+	}
+	var inFlight *InFlightError
+	if errors.As(err, &inFlight) {
+		return max(inFlight.Wait, minRetryAfter)
+	}
+	return minRetryAfter
 }

@@ -1,167 +1,180 @@
 package txidem
 
 import (
-	"cmp"
-	"container/list"
 	"context"
-	"fmt"
-	"sync"
+	"errors"
 	"time"
+
+	"github.com/txidem/txidem-go/internal/dbconn"
 )
 
-// Store is the seen-set contract: three methods that remember which messages have been finished. [Guard] keeps the set in
-// PostgreSQL, in the same records that Process makes; [MemoryStore] keeps it in memory. Implementations are safe for
+// Store is a seen-set: the ids of the messages that one consumer has processed. [Guard] keeps it in the records that Process
+// writes, and [MemoryStore] in memory. An id that has expired or was evicted runs again. Implementations must be safe for
 // concurrent use.
 //
-// A Store knows nothing of consumers: each consumer has one of its own, or a prefix of its own for the keys in it, as a
-// Guard has its Consumer. It gets ids verbatim, of 1 to 1024 bytes, in valid UTF-8 and without NUL: [WrapSeen] runs a
-// message without an id without asking, and refuses the others. For those who call a Store themselves: an empty id is that
-// of no message, so that Seen says false, and Remember and Forget do nothing; a Guard with RequireID refuses it instead.
-//
-// An id that has expired, or was dropped to make room, is as one that was never remembered: its message runs again.
+// [WrapSeen] passes ids verbatim, and only those of 1 to [MaxID] bytes of UTF-8 without NUL. If called directly with an empty
+// id, Seen returns false, and Remember and Forget do nothing. A Guard with RequireID rejects it instead.
 type Store interface {
-	// Seen reports whether the id was remembered. It has the delivery's context, and is called once for each delivery,
-	// before the handler. With an error the handler is not called and the message is redelivered.
+	// Seen reports whether the id is in the set. WrapSeen calls it once per delivery, before the handler.
 	Seen(ctx context.Context, id string) (bool, error)
 
-	// Remember adds the id; remembering it again is no error. It is called once after a handler that succeeded, and not
-	// tried again: its error is told to the observer, and the message is acked. Its context has the values of the
-	// delivery's, but does not end with it: it ends after five seconds.
+	// Remember adds the id, which may already be in the set. WrapSeen calls it once after the handler has succeeded, with a
+	// context that has the delivery's values and its own five-second timeout.
 	Remember(ctx context.Context, id string) error
 
-	// Forget removes the id, so that the next delivery of the message runs. Forgetting an unknown id is no error. WrapSeen
-	// does not call it: it is for an operator who replays a message.
+	// Forget removes the id, if present, so that the next delivery runs. It is for operators: WrapSeen does not call it.
 	Forget(ctx context.Context, id string) error
 }
 
+// ClaimTime is how long a claim in a [ClaimingStore] lasts unless it is ended.
+const ClaimTime = 5 * time.Minute
+
+// ClaimingStore is a [Store] that can also exclude concurrent deliveries. With a Guard, prefer [WrapLease], which renews its
+// claims.
+type ClaimingStore interface {
+	Store
+
+	// Claim reserves the message until Remember or Release is called, or [ClaimTime] has passed. It returns false if the
+	// message is in the set, and [ErrInFlight] if it is already reserved. It returns true for an empty id.
+	Claim(ctx context.Context, id string) (bool, error)
+
+	// Release ends this store's claim of the message, if it has one.
+	Release(ctx context.Context, id string) error
+}
+
 var (
-	_ Store = (*Guard)(nil)
-	_ Store = (*MemoryStore)(nil)
+	_ ClaimingStore = (*Guard)(nil)
+	_ ClaimingStore = (*MemoryStore)(nil)
 )
 
-// The bounds of a memory store when its MemoryConfig leaves them zero.
-const (
-	DefaultMemoryLimit = 100_000
-	DefaultMemoryAge   = 24 * time.Hour
-)
-
-// MemoryConfig bounds a MemoryStore. A nil *MemoryConfig means every default.
-type MemoryConfig struct {
-	// Limit is the largest number of ids kept; the oldest goes first. Default 100 000 ([DefaultMemoryLimit]).
-	Limit int
-
-	// Age is how long an id is kept after it was remembered, as [Config.Retention] is for a Guard: remembering it again in
-	// that time does not make it younger. Default 24 h ([DefaultMemoryAge]).
-	Age time.Duration
-}
-
-// MemoryStore is a seen-set in the memory of one process, bounded in number and age: for tests, and for consumers that
-// run as a single process and can live with forgetting everything when it ends. [WrapSeen] does not claim: two copies
-// of a message in flight at once both run. It is safe for concurrent use. The zero value is an empty store with the default
-// bounds.
+// WrapSeen is [Wrap] for a handler without a transaction. It skips the messages that s has seen, and remembers an id after h has
+// succeeded. The effect is at-least-once: h runs again if the process dies in between, and concurrent deliveries both run. Pass
+// the id to whatever h calls as an idempotency key. A message without an id always runs.
 //
-// Expired ids are freed by the next call of Remember, whichever id that is about.
-type MemoryStore struct {
-	mu    sync.Mutex
-	limit int
-	age   time.Duration
-	byAge list.List // of memoryEntry, oldest first
-	ids   map[string]*list.Element
-
-	claims map[string]time.Time // when they end
+// If Seen fails, its error is returned and h is not called. If Remember fails, the error goes to the observer and the result is
+// nil, because a redelivery would repeat the work. The exception is [ErrNotReplicated], after which a redelivery finds the
+// record unless a failover has lost it. Remember is called even if ctx has ended, but not if h fails or panics.
+//
+// WrapSeen panics if s, id or h is nil, or if an option gives a time or fingerprint. If s is a Guard, its Observer, Tracer,
+// RequireID and MessageTime apply, and a partitioned one must have MessageTime.
+func WrapSeen[M any](
+	s Store, id func(M) string, h func(context.Context, M) error, opts ...Option,
+) func(context.Context, M) error {
+	if isNil(s) || id == nil || h == nil {
+		panic("txidem: WrapSeen needs a store, an id function and a handler")
+	}
+	set := mustSeenSet("WrapSeen", s, opts)
+	return func(ctx context.Context, msg M) error {
+		return set.deliver(ctx, id(msg), s.Seen, func(ctx context.Context) error { return h(ctx, msg) })
+	}
 }
 
-type memoryEntry struct {
-	id         string
-	remembered time.Time
+// WrapClaim is [WrapSeen] for a [ClaimingStore]. It claims the message before h runs, so a concurrent delivery gets
+// [ErrInFlight]. If h fails or panics, it releases the message. With a Guard, prefer [WrapLease].
+//
+// The claim is not renewed. After [ClaimTime], h's context is cancelled with the cause [ErrLeaseLost], and another delivery can
+// start. The effect is at-least-once: if the process dies or the store is unavailable after the effect, the message runs again
+// once the claim has expired. A store that loses claims can let two deliveries run concurrently.
+func WrapClaim[M any](
+	s ClaimingStore, id func(M) string, h func(context.Context, M) error, opts ...Option,
+) func(context.Context, M) error {
+	if isNil(s) || id == nil || h == nil {
+		panic("txidem: WrapClaim needs a store, an id function and a handler")
+	}
+	set := mustSeenSet("WrapClaim", s, opts)
+	return func(ctx context.Context, msg M) error {
+		c := &storeClaim{store: s, id: id(msg)}
+		return set.deliver(ctx, c.id, c.claimUnlessSeen, func(ctx context.Context) error {
+			return c.run(ctx, func(ctx context.Context) error { return h(ctx, msg) })
+		})
+	}
 }
 
-// NewMemoryStore makes an empty store. It refuses negative bounds with a *ConfigError.
-func NewMemoryStore(cfg *MemoryConfig) (*MemoryStore, error) {
-	c := MemoryConfig{}
-	if cfg != nil {
-		c = *cfg
-	}
-	if c.Limit < 0 {
-		return nil, &ConfigError{Field: "Limit", Problem: fmt.Sprintf("is %d: it must be positive", c.Limit)}
-	}
-	if c.Age < 0 {
-		return nil, &ConfigError{Field: "Age", Problem: fmt.Sprintf("is %s: it must be positive", c.Age)}
-	}
-	return &MemoryStore{limit: c.Limit, age: c.Age}, nil
+// seenSet delivers messages for WrapSeen and WrapClaim.
+type seenSet struct {
+	store Store
+	cfg   *Config // empty unless the store is a Guard
+	opts  *options
 }
 
-// lock also fills in the defaults.
-func (s *MemoryStore) lock() {
-	s.mu.Lock()
-	if s.ids != nil {
-		return
+func mustSeenSet(wrapper string, s Store, opts []Option) seenSet {
+	set := seenSet{store: s, cfg: &Config{}, opts: collect(nil, opts)}
+	if set.opts.validateBatch(0) != nil {
+		panic("txidem: " + wrapper + " takes no options for times or fingerprints: use Config.MessageTime")
 	}
-	s.limit, s.age = cmp.Or(s.limit, DefaultMemoryLimit), cmp.Or(s.age, DefaultMemoryAge)
-	s.ids, s.claims = map[string]*list.Element{}, map[string]time.Time{}
+	if g, ok := s.(*Guard); ok {
+		mustSetUp(wrapper, g.ready())
+		mustSetUp(wrapper, set.opts.supportedBy(g.table))
+		set.cfg, set.opts = &g.cfg, collect(g.cfg.Observer, opts)
+	}
+	return set
 }
 
-// Seen reports whether the id was remembered and is still kept. Its error is nil, or an *IDError.
-func (s *MemoryStore) Seen(_ context.Context, id string) (bool, error) {
-	if guarded, err := checkID(id, false); err != nil || !guarded {
-		return false, err
-	}
-	s.lock()
-	defer s.mu.Unlock()
-	return s.has(id), nil
+func (s seenSet) deliver(
+	ctx context.Context, id string, seen func(context.Context, string) (bool, error), handler func(context.Context) error,
+) error {
+	mon := newMonitor(s.cfg, id, s.opts)
+	_, err := mon.deliver(ctx, func(ctx context.Context) (Outcome, error) {
+		switch guarded, err := checkID(id, s.cfg.RequireID); {
+		case err != nil:
+			return 0, err
+		case !guarded:
+			return outcomeOf(Unguarded, mon.callHandler(ctx, handler))
+		}
+		outcome, err := mon.trace(ctx, StepClaim, func(ctx context.Context) (Outcome, error) {
+			if seen, err := seen(ctx, id); err != nil || !seen {
+				return 0, err
+			}
+			return Duplicate, nil
+		})
+		if err != nil || outcome == Duplicate {
+			return outcome, err
+		}
+		return outcomeOf(Processed, s.handleAndRemember(ctx, mon, handler))
+	})
+	return err
 }
 
-// Remember adds the id, unless it is kept already. Its error is nil, or an *IDError.
-func (s *MemoryStore) Remember(_ context.Context, id string) error {
-	if guarded, err := checkID(id, false); err != nil || !guarded {
+func (s seenSet) handleAndRemember(ctx context.Context, mon *monitor, handler func(context.Context) error) error {
+	if err := mon.callHandler(ctx, handler); err != nil {
 		return err
 	}
-	s.lock()
-	defer s.mu.Unlock()
-	delete(s.claims, id)
-	if s.has(id) {
-		return nil
-	}
-	s.drop(s.ids[id])
-	s.ids[id] = s.byAge.PushBack(memoryEntry{id: id, remembered: time.Now()})
-	for s.byAge.Len() > s.limit || s.byAge.Len() > 0 && s.expired(s.byAge.Front()) {
-		s.drop(s.byAge.Front())
+	ctx, cancel := dbconn.CleanupContext(ctx)
+	defer cancel()
+	if mon.RememberErr = s.store.Remember(ctx, mon.ID); errors.Is(mon.RememberErr, ErrNotReplicated) {
+		return mon.RememberErr
 	}
 	return nil
 }
 
-// Forget removes the id. Its error is nil, or an *IDError.
-func (s *MemoryStore) Forget(_ context.Context, id string) error {
-	if guarded, err := checkID(id, false); err != nil || !guarded {
-		return err
+// storeClaim is the claim of one delivery of WrapClaim.
+type storeClaim struct {
+	store    ClaimingStore
+	id       string
+	deadline time.Time // by the client's clock, and so never later than the store's
+}
+
+func (c *storeClaim) claimUnlessSeen(ctx context.Context, id string) (seen bool, err error) {
+	c.deadline = time.Now().Add(ClaimTime)
+	claimed, err := c.store.Claim(ctx, id)
+	return !claimed, err
+}
+
+// run calls the handler, and releases the message unless it succeeds. It does not release an expired claim, because the store
+// cannot tell it from a later claim by the same process.
+func (c *storeClaim) run(ctx context.Context, handler func(context.Context) error) (err error) {
+	if c.id == "" {
+		return handler(ctx)
 	}
-	s.lock()
-	defer s.mu.Unlock()
-	s.drop(s.ids[id])
-	return nil
-}
-
-// Len returns the number of ids held, expired ones that were not freed yet included.
-func (s *MemoryStore) Len() int {
-	s.lock()
-	defer s.mu.Unlock()
-	return s.byAge.Len()
-}
-
-// has reports whether the id is kept. The caller has the lock.
-func (s *MemoryStore) has(id string) bool {
-	e, ok := s.ids[id]
-	return ok && !s.expired(e)
-}
-
-func (s *MemoryStore) expired(e *list.Element) bool {
-	return time.Since(e.Value.(memoryEntry).remembered) >= s.age
-}
-
-func (s *MemoryStore) drop(e *list.Element) {
-	if e == nil {
-		return
-	}
-	s.byAge.Remove(e)
-	delete(s.ids, e.Value.(memoryEntry).id)
+	claimCtx, cancel := context.WithDeadlineCause(ctx, c.deadline, ErrLeaseLost)
+	defer cancel()
+	err = errPanicked
+	defer func() {
+		if err != nil && time.Now().Before(c.deadline) {
+			ctx, cancel := dbconn.CleanupContext(ctx)
+			defer cancel()
+			_ = c.store.Release(ctx, c.id) // otherwise the claim expires
+		}
+	}()
+	return handler(claimCtx)
 }

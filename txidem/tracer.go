@@ -3,156 +3,134 @@ package txidem
 import (
 	"context"
 	"time"
+
+	"github.com/txidem/txidem-go/internal/fault"
 )
 
-// Tracer is told of each step of a delivery when it begins. It returns the context that the step goes on with, which is ctx
-// or made from it: the handler has its values, and so have the tracers of pgx; that it ends counts for nothing. The func that
-// it returns, which may be nil, is told once how the step has ended: by an outcome, an error, or neither when the delivery
-// simply goes on. Both are called by the goroutine of the delivery, for many deliveries at once, and delay it while they run.
-// They must not wait for a connection of the pool, since the delivery may have the last one. A panic in them is dropped: it
-// changes no outcome.
+// Tracer is called at the start of each step of a delivery. It returns ctx or a context derived from it, whose values reach the
+// handler and pgx's tracers; its cancellation is ignored. The function that it returns, if not nil, is called once at the end
+// of the step, with an outcome, an error, or neither if the delivery continues.
 //
-// It is told of all ways to deliver a message, but for [WrapSeen] and [WrapClaim] over a [Store] that is no Guard. Of
-// [Guard.ClaimTx], [Guard.ClaimSQL] and [Guard.Lease] it is told the claim alone: the rest is the caller's.
+// Both are called concurrently, on the delivery's goroutine. They must not wait for a pooled connection, because the delivery
+// may hold the last one. A panic in them is ignored.
+//
+// [Guard.ClaimTx], [Guard.ClaimSQL] and [Guard.Lease] trace only the claim. A [Store] that is not a Guard is not traced.
 type Tracer func(ctx context.Context, s Step) (context.Context, func(Outcome, error))
 
-// Step is a step of a delivery.
+// Step describes a step of a delivery.
 type Step struct {
 	Kind     StepKind
 	Consumer string
 	ID       string // the message id, verbatim; empty in a batch
-	Batch    int    // how many messages a batch has, for its StepDelivery
+	Batch    int    // the number of messages, for the StepDelivery of a batch
 }
 
-// StepKind says which step of a delivery it is.
+// StepKind identifies a step of a delivery.
 type StepKind string
 
 const (
-	// StepDelivery is all of it: the other steps are in it. It ends as the delivery does, and in a batch with the error of
-	// the first message that has one.
+	// StepDelivery contains the other steps. It ends with the delivery's result, or with the first error of a batch.
 	StepDelivery StepKind = "delivery"
 
-	// StepClaim takes a connection, begins the transaction and claims the message, with the wait for a copy in flight and
-	// the look at what is recorded, or looks into the seen-set. It comes once for each attempt. It has an outcome when that
-	// settles the message, such as Duplicate; and Claimed for a lease, and in a transaction of the caller's.
+	// StepClaim occurs once per attempt. It covers acquiring a connection, BEGIN, the claim with its wait, and the lookup. It
+	// has an outcome if that ends the call: Duplicate, or Claimed for a lease or a caller's transaction.
 	StepClaim StepKind = "claim"
 
-	// StepHandler is a call of the handler. In a pipeline it comes before the claim, and running the callbacks is another one.
+	// StepHandler is a call of the handler. In a pipeline it precedes the claim, and the callbacks are a second StepHandler.
 	StepHandler StepKind = "handler"
 
-	// StepCommit is COMMIT. In a pipeline it begins with the answer to the claim, and has the statements in it. WrapLease,
-	// WrapSeen and WrapClaim have none.
+	// StepCommit is COMMIT. In a pipeline it starts with the claim's result, and includes the statements. WrapLease, WrapSeen
+	// and WrapClaim do not have it.
 	StepCommit StepKind = "commit"
 
-	// StepResolve finds out what became of a COMMIT whose answer was lost. The claims that it takes are in it. Its outcome is
-	// Processed when that had taken place, and Claimed when it had not: then the handler may run again.
+	// StepResolve determines the outcome of a COMMIT that got no response, and contains the claims that do so. Its outcome is
+	// Processed if the COMMIT succeeded, and Claimed if it did not, in which case the handler may run again.
 	StepResolve StepKind = "resolve"
 )
 
-// begin tells the tracer, if there is one, that a step begins.
-func (t Tracer) begin(ctx context.Context, s Step) (in context.Context, end func(Outcome, error)) {
+// span is a step in progress.
+type span struct {
+	onEnd func(Outcome, error)
+	total *time.Duration // if set, receives the time since began
+	began time.Time
+}
+
+// start calls the tracer, if there is one.
+func (t Tracer) start(ctx context.Context, step Step) (stepCtx context.Context, s *span) {
+	stepCtx, s = ctx, &span{}
 	if t == nil {
-		return ctx, nil
+		return stepCtx, s
 	}
-	defer func() {
-		if recover() != nil {
-			in, end = ctx, nil
-		}
-	}()
-	in, end = t(ctx, s)
-	switch {
-	case in == nil:
-		return ctx, end
-	case in.Done() != ctx.Done():
-		return &traced{ctx, in}, end
+	defer func() { _ = recover() }()
+	var traced context.Context
+	switch traced, s.onEnd = t(ctx, step); {
+	case traced == nil:
+		return ctx, s
+	case traced.Done() != ctx.Done():
+		return &withValues{ctx, traced}, s
 	default:
-		return in, end
+		return traced, s
 	}
 }
 
-// traced is a context that has what a tracer has added to it, and ends as it would without the tracer: one that ends with
-// its step would take a pipeline's connection along, which goes on after the claim.
-type traced struct {
-	context.Context //nolint:containedctx // it is one
-	added           context.Context
+// withValues takes only the values of a tracer's context. If that ended with its step, it would close the connection of a
+// pipeline, which is still in use after the claim.
+type withValues struct {
+	context.Context
+	values context.Context
 }
 
-// Value implements context.Context.
-func (t *traced) Value(key any) any { return t.added.Value(key) }
+func (c *withValues) Value(key any) any { return c.values.Value(key) }
 
-// delivery is what is noted of a delivery on its way, and who is told of its steps.
-type delivery struct {
-	DeliveryEvent
-	tracer Tracer
-}
-
-func (g *Guard) delivery(id string) delivery {
-	return delivery{tracer: g.cfg.Tracer, DeliveryEvent: DeliveryEvent{Consumer: g.cfg.Consumer, ID: id}}
-}
-
-// step is a step that has begun.
-type step struct {
-	start time.Time
-	spent *time.Duration // has its time added; nil when it is not booked
-	told  func(Outcome, error)
-	over  bool
-}
-
-// begin begins a step, whose time is added to spent.
-func (d *delivery) begin(ctx context.Context, kind StepKind, spent *time.Duration) (context.Context, step) {
-	s := step{spent: spent}
-	if spent != nil {
-		s.start = time.Now()
+// end ends the step. Later calls do nothing, so one can be deferred for a panic.
+func (s *span) end(outcome Outcome, err error) {
+	ending := *s
+	*s = span{}
+	if ending.total != nil {
+		*ending.total += time.Since(ending.began)
 	}
-	ctx, s.told = d.tracer.begin(ctx, Step{Kind: kind, Consumer: d.Consumer, ID: d.ID})
-	return ctx, s
-}
-
-// end ends the step, unless it has ended.
-func (s *step) end(outcome Outcome, err error) {
-	if s.over {
-		return
-	}
-	s.over = true
-	if s.spent != nil {
-		*s.spent += time.Since(s.start)
-	}
-	if s.told == nil {
+	if ending.onEnd == nil {
 		return
 	}
 	defer func() { _ = recover() }()
-	if err == errClaimAgain { //nolint:errorlint // wrapped, it is what a delivery ended in
-		err = nil // nothing has failed
+	if err == fault.ErrClaimAgain { //nolint:errorlint // only a wrapped one is a failure
+		err = nil
 	}
-	s.told(outcomeOf(outcome, err))
+	ending.onEnd(outcomeOf(outcome, err))
 }
 
-// unfinished ends a step that a panic has ended, or runtime.Goexit: it is deferred.
-func (s *step) unfinished() { s.end(0, errUnfinished) }
-
-// deliver makes a delivery by run, and has it told to the tracer and the observer.
-func (d *delivery) deliver(
-	ctx context.Context, o Observer, run func(context.Context) (Outcome, error),
-) (Outcome, error) {
-	ctx, whole := d.begin(ctx, StepDelivery, nil)
-	defer func() { whole.end(d.Outcome, d.Err) }()
-	return o.observe(ctx, &d.DeliveryEvent, func() (Outcome, error) { return run(ctx) })
+// endClaim is end for a claim in txidem's own transaction, where Claimed only means that the delivery continues.
+func (s *span) endClaim(outcome Outcome, err error) {
+	if outcome == Claimed {
+		outcome = 0
+	}
+	s.end(outcome, err)
 }
 
-// call calls the handler, which has the context h, and books the call.
-func (d *delivery) call(h *held, handler func() error) (err error) {
-	d.Attempts++
-	ctx, calling := d.begin(h.Context, StepHandler, &d.Handler)
-	h.Context, err = ctx, errUnfinished
-	defer func() {
-		h.ended.Store(true)
-		calling.end(0, err)
-	}()
-	return handler()
+// start starts a step, and times it if the event has a duration for it.
+func (m *monitor) start(ctx context.Context, kind StepKind) (context.Context, *span) {
+	ctx, s := m.tracer.start(ctx, Step{Kind: kind, Consumer: m.Consumer, ID: m.ID})
+	switch kind {
+	case StepClaim:
+		s.total, s.began = &m.Claim, time.Now()
+	case StepHandler:
+		s.total, s.began = &m.Handler, time.Now()
+	default:
+	}
+	return ctx, s
 }
 
-// callPlain calls a handler that has no transaction.
-func (d *delivery) callPlain(ctx context.Context, handler func(context.Context) error) error {
-	h := &held{Context: ctx}
-	return d.call(h, func() error { return handler(h.Context) })
+// trace runs fn as one step.
+func (m *monitor) trace(ctx context.Context, kind StepKind, fn func(context.Context) (Outcome, error)) (Outcome, error) {
+	ctx, s := m.start(ctx, kind)
+	defer s.end(0, errPanicked)
+	outcome, err := fn(ctx)
+	s.end(outcome, err)
+	return outcome, err
+}
+
+// traceErr is trace for a step without an outcome.
+func (m *monitor) traceErr(ctx context.Context, kind StepKind, fn func(context.Context) error) error {
+	_, err := m.trace(ctx, kind, func(ctx context.Context) (Outcome, error) { return 0, fn(ctx) })
+	return err
 }

@@ -44,7 +44,7 @@ func TestBatchWithFailingMessages(t *testing.T) {
 			want[3], want[20], want[21] = "poison: m33", "poison: m16", "poison: m15"
 			msgs, want = append(msgs, "m16", "a\x00", "m01"), append(want, "poison: m16",
 				`txidem: invalid message id: id "a\x00" contains a NUL byte, which PostgreSQL text cannot hold: `+
-					`fix the producer, or route the message to a dead letter queue`, "duplicate")
+					`fix the producer, or dead-letter the message`, "duplicate")
 			require.Equal(t, want, w.DeliverBatch(w.Poisoned("m33", "m16", "m15"), msgs, opts...))
 			w.RequireEffects(34)
 			require.Equal(t, []string{"processed"}, w.DeliverBatch(w.InsertAll, []string{"m33"}), "its id is free")

@@ -360,7 +360,7 @@ func TestPipelineWithAStatementQueuedInACallback(t *testing.T) {
 		})
 		return nil
 	})
-	require.ErrorContains(t, err, "queued when the pipeline had been sent")
+	require.ErrorContains(t, err, "queued after the pipeline was sent")
 	w.RequireEffects(0)
 }
 
@@ -416,7 +416,7 @@ func TestPipelineWithBlankStatements(t *testing.T) {
 		b.Queue(`-- nothing`).Exec(func(pgconn.CommandTag) error { return nil })
 		return nil
 	})
-	require.ErrorContains(t, err, "without a statement")
+	require.ErrorContains(t, err, "is empty but has a callback")
 }
 
 // An argument that the server cannot take is the handler's error, and not one of a server that is away.

@@ -19,7 +19,7 @@ var plants = []struct{ name, file, from, to, test, report string }{
 		test: "TestAPI", report: "FromTraceID: removed",
 	},
 	{
-		name: "changed outcome", file: "txidem/claimtx.go", from: "return Claimed, nil", to: "return Processed, nil",
+		name: "changed outcome", file: "txidem/claim.go", from: "claimprobe.Outcome(ctx, outcome)", to: "claimprobe.Outcome(ctx, Processed)",
 		test: "TestBehavior", report: "ClaimTx, new: changed",
 	},
 	{

@@ -212,7 +212,7 @@ func TestCopyIsProcessedBetweenTwoAttempts(t *testing.T) {
 		want    string
 	}{
 		"in sight":     {func(context.Context, pgx.Tx) error { return nil }, ""},
-		"out of sight": {func(_ context.Context, tx pgx.Tx) error { _ = tx.Conn(); return nil }, "while its handler was to run again"},
+		"out of sight": {func(_ context.Context, tx pgx.Tx) error { _ = tx.Conn(); return nil }, "recorded as processed between two attempts"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -157,7 +157,7 @@ func TestGuardInAGuardWithoutAConnection(t *testing.T) {
 		return err
 	})
 	require.ErrorIs(t, err, context.DeadlineExceeded)
-	require.ErrorContains(t, err, "the handler that this was called in has a connection of the pool")
+	require.ErrorContains(t, err, "the calling handler already holds a connection of this pool")
 
 	cfg := w.Pool.Config()
 	cfg.ConnConfig.User = "nobody of this name"
@@ -169,6 +169,6 @@ func TestGuardInAGuardWithoutAConnection(t *testing.T) {
 		return fixture.ErrorOf(stranger.Process(ctx, "n", w.OK))
 	})
 	require.ErrorContains(t, err, "nobody of this name")
-	require.NotContains(t, err.Error(), "has a connection of the pool", "which is another one")
+	require.NotContains(t, err.Error(), "holds a connection of this pool", "which is another one")
 	w.RequireEffects(0)
 }

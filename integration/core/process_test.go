@@ -331,7 +331,7 @@ func TestLeaseIsInFlight(t *testing.T) {
 		"Forget":   w.Guard.Forget(t.Context(), "m"),
 	} {
 		require.ErrorIs(t, err, txidem.ErrInFlight, name)
-		require.ErrorContains(t, err, "somebody holds it", name)
+		require.ErrorContains(t, err, "held by another program", name)
 	}
 	w.RequireCalls(0)
 	require.Equal(t, 1, w.Count(`SELECT count(*) FROM txidem_messages WHERE processed_at IS NULL`), "the lease stays")

@@ -43,7 +43,7 @@ func TestReadOnly(t *testing.T) {
 				require.ErrorAs(t, err, &refused, door)
 				require.Equal(t, "25006", refused.Code, door)
 				if door == "ClaimSQL" { // its driver is anybody's
-					require.ErrorContains(t, err, "Check says which", door)
+					require.ErrorContains(t, err, "run Guard.Check to find out which", door)
 					continue
 				}
 				require.ErrorContains(t, err, c.found, door)

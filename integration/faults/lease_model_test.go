@@ -361,7 +361,7 @@ func TestLeaseModel(t *testing.T) {
 
 // A model that lets an owner confirm past the end is found out: the checks of TestLeaseModel can fail.
 func TestWrongLeaseModelIsFoundOut(t *testing.T) {
-	requireFoundOut(t, "txidem: the lease has ended", func(t *rapid.T, b *modelBench) {
+	requireFoundOut(t, "txidem: the lease has expired", func(t *rapid.T, b *modelBench) {
 		m := b.leaseMachine()
 		m.wrong = true
 		t.Repeat(m.actions())

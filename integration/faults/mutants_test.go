@@ -41,15 +41,12 @@ var mutants = []mutant{
 	{
 		name: "claim outside the transaction",
 		edits: []edit{{
-			"txidem/claim.go",
-			"\tt.first.queue(claim.One, own, m.id, g.consumer, g.wait, g.idle)\n\tclaimed, err := t.open(ctx)\n",
-			`	tag, err := t.conn.Exec(ctx, claim.One, m.id, g.consumer, g.wait, g.idle)
-	claimed := tag.RowsAffected() > 0
-	if err == nil {
-		t.first.queue(g.sql.Mark, nil, g.idle)
-		_, err = t.open(ctx)
+			"internal/record/claim.go",
+			"\tt.QueueClaim(b, m, Owned)\n",
+			`	if early, err := t.Claim(ctx, dbconn.Pgx(tx.Conn), m, Owned); err != nil || !early {
+		return false, err
 	}
-	_ = own
+	t.QueueClaim(b, &Message{}, Owned)
 `,
 		}},
 		cells:     anyOfOneStatement + "/^drop",
@@ -58,9 +55,9 @@ var mutants = []mutant{
 	{
 		name: "unknown COMMIT taken for success",
 		edits: []edit{{
-			"txidem/commit.go",
-			"\treturn &commitUnknownError{cause: cause}\n",
-			"\t_ = cause\n\treturn nil\n",
+			"internal/dbconn/tx.go",
+			"\treturn &fault.CommitUnknownError{Cause: err}\n",
+			"\treturn nil\n",
 		}},
 		cells:     anyOfOneStatement + "/^drop",
 		complaint: "lost: acked true",
@@ -68,9 +65,9 @@ var mutants = []mutant{
 	{
 		name: "an expired record taken for that of a lost COMMIT",
 		edits: []edit{{
-			"txidem/record.go",
-			"\tcase !found.expired.IsZero() && !m.ours:\n",
-			"\tcase !found.expired.IsZero() && !m.ours && !before.commitSent:\n",
+			"txidem/outcome.go",
+			"\tcase !found.Expired.IsZero() && !m.Claimed:\n",
+			"\tcase !found.Expired.IsZero() && !m.Claimed && !before.commitSent:\n",
 		}},
 		cells:     "TestMatrix/^Pipeline$/^expired$/^one_statement$/^drop",
 		complaint: "lost: acked true",
@@ -79,8 +76,8 @@ var mutants = []mutant{
 		name: "a replay that takes what a lost COMMIT has stored for the record from before",
 		edits: []edit{{
 			"txidem/replay.go",
-			"\tif p.hasID && !before.commitSent {\n",
-			"\tif p.hasID {\n",
+			"\tif r.Guarded() && !before.commitSent {\n",
+			"\tif r.Guarded() {\n",
 		}},
 		cells:     "TestMatrix/^Replay$/^warm$/^one_statement$/^drop",
 		complaint: "doubled: ",
@@ -97,26 +94,33 @@ var mutants = []mutant{
 	},
 	{
 		name:      "no wait for the standby before an ack",
-		edits:     []edit{{"txidem/replication.go", "g.retrying(ctx, lend, func(s session) error { return barrier(ctx, s) })", "error(nil)"}},
+		edits:     []edit{{"internal/replication/replication.go", "\tif m.Server == 0 {\n", "\tif true {\n"}},
 		cells:     "TestFailoverToAStalledStandby/^round_1$",
 		complaint: " lost, 0 doubled, 0 half",
 	},
 	{
 		name:      "a cancelled wait for the standby taken for a completed one",
-		edits:     []edit{{"txidem/commit_watch.go", "w.committed && !w.noticed", "w.committed"}},
+		edits:     []edit{{"internal/dbconn/commit_watch.go", "w.committed && !w.noticed", "w.committed"}},
 		cells:     "TestFailoverToAStalledStandby/^round_2$",
 		complaint: " lost, 0 doubled, 0 half",
 	},
 	{
 		name: "no guard on the end of the transaction",
 		edits: []edit{
-			{"txidem/commit.go", "\tif t.doubtful {\n", "\tif false {\n"},
-			{"txidem/commit.go", "\tcase conn.TxStatus() == handlertx.StatusAborted:\n", "\tcase false:\n"},
-			{"txidem/commit.go", "\tcase conn.TxStatus() == handlertx.StatusIdle:\n", "\tcase false:\n"},
+			{"internal/dbconn/tx.go", "\tif t.Doubtful {\n", "\tif false {\n"},
+			{"internal/dbconn/tx.go", "\tcase conn.TxStatus() == handlertx.StatusAborted:\n", "\tcase false:\n"},
+			{"internal/dbconn/tx.go", "\tcase conn.TxStatus() == handlertx.StatusIdle:\n", "\tcase false:\n"},
 		},
 		cells:     endedByHandlers,
 		complaint: "lost: acked true",
 	},
+}
+
+// TestMutantsApply finds an outdated mutant without building any.
+func TestMutantsApply(t *testing.T) {
+	for _, m := range mutants {
+		require.FileExists(t, m.overlay(t), m.name)
+	}
 }
 
 // A matrix that cannot fail proves nothing. Each mutant of the library turns it red, and the library itself does not, in

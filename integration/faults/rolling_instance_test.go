@@ -82,7 +82,7 @@ func (i *instance) deliver() bool {
 // settle tells the queue what became of a delivery. A message that is leased comes back a little later, as from a broker.
 func (i *instance) settle(message int, way string, a answer) {
 	switch {
-	case strings.Contains(a.failed, "somebody holds it"):
+	case strings.Contains(a.failed, "it is leased"), strings.Contains(a.failed, "somebody holds it"): // in earlier releases
 		i.f.seen.count(i.running + leasedMessage)
 		time.AfterFunc(redelivery, func() { i.f.q.nack(message) })
 	case a.outcome == "":

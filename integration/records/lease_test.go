@@ -429,7 +429,7 @@ func TestWrapLeaseWithoutAConnection(t *testing.T) {
 		})
 	})(t.Context(), "m")
 	require.ErrorIs(t, err, txidem.ErrLeaseLost)
-	require.ErrorContains(t, err, "take a connection from the pool")
+	require.ErrorContains(t, err, "acquire a connection from the pool")
 }
 
 // A handler that has gone on for long after the end of its lease is confirmed, since nobody took the message over.
@@ -471,7 +471,7 @@ func TestLeaseHasNoConnection(t *testing.T) {
 			return w.Guard.Remember(short, "other")
 		})
 	})(t.Context(), "m")
-	require.ErrorContains(t, err, "take a connection from the pool")
+	require.ErrorContains(t, err, "acquire a connection from the pool")
 	require.NotContains(t, err.Error(), "use its tx")
 }
 

@@ -112,5 +112,5 @@ func TestCheckFindsNoFormer(t *testing.T) {
 	t.Parallel()
 	w := fixture.New(t)
 	g := fixture.NewGuard(t, w.Pool, &txidem.Config{Consumer: fixture.Consumer, Former: "babelqueue_idempotency"})
-	require.ErrorContains(t, g.Check(t.Context()), "which is Former, does not exist")
+	require.ErrorContains(t, g.Check(t.Context()), "does not exist, so every claim fails: correct or remove Config.Former")
 }

@@ -293,7 +293,7 @@ func TestSweepWithoutTheRight(t *testing.T) {
 			continue
 		}
 		fixture.RequireState(t, "42501", err)
-		require.ErrorContains(t, err, "and the sweeper, leases and results UPDATE")
+		require.ErrorContains(t, err, "the sweeper, leases and results need UPDATE")
 	}
 	require.NoError(t, holder.Rollback(t.Context()))
 }

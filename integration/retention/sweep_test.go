@@ -116,7 +116,7 @@ func TestSweepRefuses(t *testing.T) {
 	require.Equal(t, "Retention", refused.Field)
 	require.ErrorAs(t, forever.RunSweeper(ctx, time.Hour, fixture.QuickSweep), &refused)
 	_, err = (*txidem.Guard)(nil).Sweep(ctx, fixture.QuickSweep)
-	require.ErrorContains(t, err, "make it with New")
+	require.ErrorContains(t, err, "create it with New")
 }
 
 // A context that ends in the middle leaves a count of what is gone, and the rest to the next sweep.

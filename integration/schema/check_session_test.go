@@ -21,7 +21,7 @@ func TestCheckByDatabaseSQL(t *testing.T) {
 			w.Exec(`DO $$ BEGIN
 				EXECUTE format('ALTER DATABASE %I SET default_transaction_read_only = on', current_database()); END $$`)
 			for found, pool := range map[string]*pgxpool.Pool{
-				"default_transaction_read_only is on for this role": w.Pool, "the server is a standby, which takes no claim": standby,
+				"default_transaction_read_only is on for this role": w.Pool, "the server is a standby, so claims fail": standby,
 			} {
 				db := open(t, pool.Config().ConnConfig.Copy())
 				t.Cleanup(func() { require.NoError(t, db.Close()) })

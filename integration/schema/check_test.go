@@ -317,7 +317,7 @@ func readWrite(c *txidem.Config) { c.TxOptions.AccessMode = pgx.ReadWrite }
 func TestCheckOfTheSession(t *testing.T) {
 	t.Parallel()
 	w := fixture.New(t)
-	const cut = "a wait for a copy in flight is cut off"
+	const cut = "the timeout interrupts the wait for a concurrent delivery"
 	for _, c := range []struct {
 		setting, value string
 		change         func(*txidem.Config)
@@ -326,7 +326,7 @@ func TestCheckOfTheSession(t *testing.T) {
 		{"synchronous_commit", "off", nil, []string{"synchronous_commit is off"}},
 		{"synchronous_commit", "local", nil, nil},
 		{"default_transaction_read_only", "on", nil, []string{"default_transaction_read_only is on for this role"}},
-		{"default_transaction_read_only", "on", readWrite, []string{"Process works by the TxOptions, Remember and Forget do not"}},
+		{"default_transaction_read_only", "on", readWrite, []string{"TxOptions overrides that for Process, but Remember and Forget fail"}},
 		{"default_transaction_deferrable", "on", nil, nil},
 		{"client_encoding", "LATIN1", nil, []string{"client_encoding is LATIN1: an id with other than ASCII characters"}},
 		{"client_encoding", "UNICODE", nil, nil},
@@ -352,7 +352,7 @@ func TestCheckOfTheTransactionTimeout(t *testing.T) {
 	w := fixture.New(t)
 	w.NeedVersion(17)
 	for value, found := range map[string][]string{
-		"0": nil, "6s": nil, "5s": {"transaction_timeout is 5s and InFlightWait is 5s: a wait for a copy in flight is cut off"},
+		"0": nil, "6s": nil, "5s": {"transaction_timeout is 5s and InFlightWait is 5s: the timeout interrupts the wait for a concurrent delivery"},
 	} {
 		pool := w.DB.Pool(t, fixture.SessionSetting("transaction_timeout", value))
 		fixture.RequireFound(t, fixture.NewGuard(t, pool, &txidem.Config{Consumer: fixture.Consumer}).Check(t.Context()), found)
@@ -366,7 +366,7 @@ func TestCheckOnAStandby(t *testing.T) {
 	for _, change := range []func(*txidem.Config){func(*txidem.Config) {}, readWrite} {
 		cfg := &txidem.Config{Consumer: fixture.Consumer}
 		change(cfg)
-		fixture.RequireFound(t, fixture.NewGuard(t, pool, cfg).Check(ctx), []string{"the server is a standby, which takes no claim"})
+		fixture.RequireFound(t, fixture.NewGuard(t, pool, cfg).Check(ctx), []string{"the server is a standby, so claims fail"})
 	}
 	report, err := migrations.Apply(ctx, pool, nil)
 	require.NoError(t, err, "nothing to do, so nothing is written")

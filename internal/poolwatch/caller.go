@@ -7,16 +7,19 @@ import (
 	"strings"
 )
 
-const txidem = "github.com/txidem/txidem-go/txidem."
+const (
+	txidem   = "github.com/txidem/txidem-go/txidem."
+	internal = "github.com/txidem/txidem-go/internal/"
+)
 
 var (
 	acquirers = []string{"github.com/jackc/pgx/v5/pgxpool.(*Pool).Acquire", "database/sql.(*DB).conn"}
 
 	// ownAcquirers take connections for deliveries, and handlerCallers run a handler in a transaction.
-	ownAcquirers   = []string{txidem + "(*Guard).acquire", txidem + "(*overSQL).attempt", txidem + "(*Guard).retrying"}
-	handlerCallers = []string{txidem + "(*run).underClaim", txidem + "(*overSQL).underClaim"}
+	ownAcquirers   = []string{internal + "dbconn.(*Pool).Acquire", internal + "dbconn.(*Pool).Do", txidem + "(*sqlMode).attempt"}
+	handlerCallers = []string{txidem + "(*delivery).callInTx"}
 
-	libraries = []string{txidem, "github.com/jackc/", "database/sql."}
+	libraries = []string{txidem, internal, "github.com/jackc/", "database/sql."}
 )
 
 // waitingCaller returns the position of application code that is waiting for a pool connection, or "". Pools do not expose
