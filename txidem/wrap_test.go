@@ -141,7 +141,7 @@ func TestWrapSeenPanicAndGoexit(t *testing.T) {
 			}
 			require.False(t, seen(t, s, "m"))
 			require.Len(t, told, 1)
-			require.ErrorIs(t, told[0].Err, errUnfinished)
+			require.ErrorIs(t, told[0].Err, errPanicked)
 		})
 	}
 }

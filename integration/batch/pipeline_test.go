@@ -111,7 +111,7 @@ func TestPipelineErrorsSayWhichStatement(t *testing.T) {
 	for sql, want := range map[string]string{
 		"INSERT INTO nowhere VALUES (1)": "statement 2 of the pipeline was not sent",
 		"SELECT 1/0":                     "statement 2 of the pipeline: ERROR: division by zero",
-		"rollback":                       "statement 2 of the pipeline is ROLLBACK: leave it out",
+		"rollback":                       "statement 2 of the pipeline is ROLLBACK: remove it",
 		"copy biz from stdin":            "statement 2 of the pipeline is COPY FROM STDIN",
 	} {
 		_, err := w.Guard.Pipeline(t.Context(), "m", func(ctx context.Context, b *pgx.Batch) error {

@@ -119,7 +119,7 @@ func TestWaitersDoNotStarveOthers(t *testing.T) {
 		require.ErrorAs(t, err, &inFlight)
 		require.Equal(t, "hot", inFlight.ID)
 		require.Equal(t, 50*time.Millisecond, inFlight.Wait)
-		require.Contains(t, inFlight.Cause, "copy")
+		require.Contains(t, inFlight.Cause, "another delivery")
 		require.True(t, txidem.Retryable(err))
 		require.Positive(t, txidem.RetryAfter(err))
 	}
