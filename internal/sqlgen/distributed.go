@@ -1,15 +1,5 @@
 package sqlgen
 
-// These go before a statement that comes to several shards, in its transaction. Without Beside Citus would keep other such
-// statements out of these shards until COMMIT; with it they can deadlock, which it finds. By Propagate every worker is told
-// of Bound, a lock_timeout. Unbound goes behind the statement.
-const (
-	Beside    = "SET LOCAL citus.enable_deadlock_prevention TO off"
-	Propagate = "SET LOCAL citus.propagate_set_commands TO 'local'"
-	Bound     = "SET LOCAL lock_timeout TO '%s'"
-	Unbound   = "SET LOCAL lock_timeout TO DEFAULT"
-)
-
 // BoundShardWaits returns the statements to run, in the same transaction, before a statement that reaches several shards. It
 // returns nil unless the table is sharded.
 //

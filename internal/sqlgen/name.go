@@ -14,10 +14,8 @@ import (
 
 // The names used when none are configured. The migration files are written with them.
 const (
-	DefaultSchema          = "public"
-	DefaultTable           = layout.DefaultTable
-	DefaultBabelQueueTable = layout.DefaultBabelQueueTable
-	DefaultPHPTable        = layout.DefaultPHPTable
+	DefaultSchema = "public"
+	DefaultTable  = layout.DefaultTable
 )
 
 // versionSuffix makes the name of the table in which package migrations keeps the applied versions.

@@ -23,7 +23,7 @@ func TestStatementsAreGolden(t *testing.T) {
 		Schema: DefaultSchema, Name: "txidem_partitions", Retention: time.Hour, Layout: layout.Partitioned, Former: DefaultTable,
 		Horizons: OwnHorizon | FormerHorizon,
 	}
-	php := Table{Layout: layout.Plain, Schema: DefaultSchema, Name: DefaultTable, Former: DefaultPHPTable, FormerPHP: true, FormerIDLimit: 255}
+	php := Table{Layout: layout.Plain, Schema: DefaultSchema, Name: DefaultTable, Former: layout.DefaultPHPTable, FormerPHP: true, FormerIDLimit: 255}
 	for name, s := range map[string]any{
 		"default":  New(Table{Layout: layout.Plain, Schema: DefaultSchema, Name: DefaultTable}),
 		"expiring": New(Table{Layout: layout.Plain, Schema: DefaultSchema, Name: DefaultTable, Retention: 30 * 24 * time.Hour}),
@@ -37,9 +37,9 @@ func TestStatementsAreGolden(t *testing.T) {
 		"distributed.leases": NewLeases(Table{Schema: DefaultSchema, Name: DefaultTable, Layout: layout.Distributed}),
 		"default.leases":     NewLeases(Table{Layout: layout.Plain, Schema: DefaultSchema, Name: DefaultTable}),
 		"babelqueue": New(Table{
-			Schema: DefaultSchema, Name: DefaultBabelQueueTable, Retention: 30 * 24 * time.Hour, Layout: layout.BabelQueue,
+			Schema: DefaultSchema, Name: layout.DefaultBabelQueueTable, Retention: 30 * 24 * time.Hour, Layout: layout.BabelQueue,
 		}),
-		"babelqueue.former": New(Table{Layout: layout.Plain, Schema: DefaultSchema, Name: DefaultTable, Former: DefaultBabelQueueTable}),
+		"babelqueue.former": New(Table{Layout: layout.Plain, Schema: DefaultSchema, Name: DefaultTable, Former: layout.DefaultBabelQueueTable}),
 		"quoted":            New(Table{Layout: layout.Plain, Schema: `Odd "Schema"`, Name: `select; drop table x --`}),
 
 		"horizon":        NewHorizon(DefaultSchema, DefaultTable),
@@ -52,7 +52,7 @@ func TestStatementsAreGolden(t *testing.T) {
 		"php.former":     New(php),
 		"php.move":       NewMove(php, MoveOptions{Update: true}),
 
-		"babelqueue.sweep": NewSweep(Table{Schema: DefaultSchema, Name: DefaultBabelQueueTable, Layout: layout.BabelQueue}, Expired),
+		"babelqueue.sweep": NewSweep(Table{Schema: DefaultSchema, Name: layout.DefaultBabelQueueTable, Layout: layout.BabelQueue}, Expired),
 		"default.sweep":    NewSweep(Table{Layout: layout.Plain, Schema: DefaultSchema, Name: DefaultTable}, Expired),
 		"quoted.sweep":     NewSweep(Table{Layout: layout.Plain, Schema: `Odd "Schema"`, Name: `select; drop table x --`}, Between),
 	} {
