@@ -6,7 +6,7 @@
 #define WORKERS 2
 #define RETENTION 2
 #define TOLERANCE 1 /* FutureTolerance: the producer's clock is ahead by that */
-#define CLAIM 1     /* claimTime */
+#define CLAIM 1     /* record.Table.ClaimTimeout */
 #ifndef TIMED
 #define TIMED 0
 #endif
