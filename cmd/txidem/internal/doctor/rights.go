@@ -20,8 +20,9 @@ func (e *examination) rights(ctx context.Context) error {
 		return err
 	}
 	c, err := e.cure(ctx, "further_privileges")
-	e.advise("further_privileges", "the role lacks UPDATE or DELETE on the table. Sweeps, leases and stored results need both; "+
-		"Forget, Replay and WithSavepoints need DELETE. Grant them if a service uses any of these features", c)
+	e.advise("further_privileges", "the role lacks UPDATE or DELETE on the table. Sweeps, ForgetBetween and leases need both; "+
+		"stored results need UPDATE; Forget, Replay and WithSavepoints need DELETE. Grant them if a service uses "+
+		"any of these features", c)
 	return err
 }
 
