@@ -7,6 +7,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/txidem/txidem-go/internal/check"
 	"github.com/txidem/txidem-go/internal/layout"
 	"github.com/txidem/txidem-go/internal/sqlgen"
 )
@@ -53,13 +54,10 @@ func (e *examination) partitionBy(ctx context.Context) (interval string, first b
 	return cmp.Or(interval, e.Commands.PartitionBy, "week"), interval == "", err
 }
 
-// maintainCommand is how Check refers to the command, without the flags that it needs.
-const maintainCommand = "txidem maintain"
-
 // addMaintain adds a finding about missing partitions, with the complete command that creates them.
 func (e *examination) addMaintain(ctx context.Context, f Finding) error {
 	interval, first, err := e.partitionBy(ctx)
-	f.Text = strings.ReplaceAll(f.Text, maintainCommand, "the command below")
+	f.Text = strings.ReplaceAll(f.Text, check.MaintainCommand, "the command below")
 	text := ". Run the command as the table's owner" + e.Commands.Note +
 		". It drops nothing, because one of its retentions is 0"
 	args := []string{"maintain", "--retention", e.Commands.KeepAll}

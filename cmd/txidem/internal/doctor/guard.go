@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/txidem/txidem-go/internal/check"
 	"github.com/txidem/txidem-go/txidem"
 )
 
@@ -88,10 +89,10 @@ func (e *examination) problem(ctx context.Context, p *txidem.CheckError) error {
 	if harmless(p.Name) {
 		f.Severity = Advice
 	}
-	if p.Name == "partitions" && strings.Contains(p.Problem, maintainCommand) {
+	if p.Name == "partitions" && strings.Contains(p.Problem, check.MaintainCommand) {
 		return e.addMaintain(ctx, f)
 	}
-	if text, drop, found := strings.Cut(strings.Replace(p.Problem, ": drop it by ", ": drop it with ", 1), ": drop it with "); found {
+	if text, drop, found := strings.Cut(p.Problem, check.DropWith); found {
 		f.Text = text
 		e.add(f, cure{text: ": drop it", statements: []string{drop + ";"}})
 		return nil
