@@ -28,7 +28,7 @@ demo: ## charge payments exactly once while workers are killed (ARGS='-messages 
 	cd examples/payments && go run . $(ARGS)
 
 test: ## the unit tests and one pass of the integration suite
-	$(GOTEST) -short $(SUITE) ./...
+	$(GOTEST) -short $(SUITE) ./integration/bench/results ./...
 
 ci: ## what a change must pass; needs micromamba, and what .ci/run sets up
 	@CI=true TXIDEM_SERVER=local .ci/steps 'test TXIDEM_SERVER=docker' lint test/install test/compat test/unit test/vet \
@@ -94,16 +94,16 @@ test/compat: SHORT = -short
 test/compat: ## the compatibility gate: API, CLI, returned values and stored data
 	$(GOTEST) $(SHORT) ./integration/compat/...
 
-test/engine: ## what holds on an engine that speaks PostgreSQL's protocol, as a table (DSN=postgres://…)
+test/engine: ## test a PostgreSQL-compatible engine and print what it supports (DSN=postgres://…)
 	$(if $(DSN),TXIDEM_SERVER=dsn TXIDEM_DSN="$$DSN") $(GOTEST) -parallel 8 ./integration/engine
 
 citus: ## test/engine on three servers of an installed Citus (TXIDEM_PGBIN=/path/to/its/bin)
 	TXIDEM_CITUS=1 $(GOTEST) -parallel 8 ./integration/engine
 
-test/protocol: ## search all states of a model of the protocol, docs/protocol.md; needs spin and gcc
+test/protocol: ## model-check the protocol (docs/protocol.md); needs spin and gcc
 	integration/protocol/run
 
-test/faults: ## break deliveries at every point of the wire, kill servers and workers; prints a table
+test/faults: ## inject faults at every protocol message, kill servers and workers; prints a table
 	$(GOTEST) $(FLAGS) -parallel 2 -run "$(FAULTS)" ./integration/faults
 
 test/versions: ## the suite on PostgreSQL 14 to 18, from conda-forge or the official images (VERSIONS='14 18' ARGS=-short)
@@ -112,7 +112,7 @@ test/versions: ## the suite on PostgreSQL 14 to 18, from conda-forge or the offi
 	$(GOTEST) -run TestRecordsSurviveUpgrade ./integration/retention
 	.ci/versions 12 $(GOTEST) -run TestDoctorOfAnOldServer ./integration/contrib/cli
 
-soak: ## 100 000 messages, 30 % duplicates, faults all along
+soak: ## 100,000 messages with 30 % duplicates and continuous faults
 	cd integration && FAULTS_SOAK=100000 go test -count=1 -timeout 90m -v -run TestSoak ./faults
 
 soak/crash: ## 200 server kills and 200 worker kills
@@ -125,17 +125,17 @@ soak/failover: ## 50 failovers to a stalled synchronous standby
 soak/policy: ## each broker through a three-minute outage, bad releases, poison runs and a backlog of 100,000
 	go test -count=1 -timeout 60m -p 5 -parallel 6 -v -run TestPolicy $(BROKERS)/...
 
-bench: ## all ways of processing a message against a plain transaction; writes bench/result.json and chart.svg (9 minutes)
+bench: ## each API against the same work without deduplication; writes bench/result.json and chart.svg (6 minutes)
 	cd integration && go run ./bench -json bench/result.json -chart bench/chart.svg $(ARGS)
 
-bench/quick: ## the same in a minute, printed only (ARGS=-markdown)
+bench/quick: ## the same in a minute, with wider intervals; printed only
 	cd integration && go run ./bench -quick $(ARGS)
 
-bench/processor: ## what of it is processor time, in two minutes; printed only
-	cd integration && go run ./bench -processor $(ARGS)
+bench/regression: ## CPU time against a commit (ARGS='-baseline HEAD'); writes bench/regression.json (5 minutes)
+	go test -run '^$$' -bench . -benchtime 1x ./integration/bench/regression -out ../regression.json $(ARGS)
 
-bench/regression: ## round trips, WAL and CPU time against a release, with and without a standby; printed only (6 minutes)
-	go test -run '^$$' -bench . -benchtime 1x ./integration/bench/regression $(ARGS)
+bench/docs: ## update the tables in README.md and docs/ from the benchmarks' JSON files
+	go test ./integration/bench/results -run TestPages -update
 
 bench/forget: ## txidem forget of 1 M ids against one DELETE; printed only
 	go test -run '^$$' -bench Forget -benchtime 3x -timeout 30m ./integration/contrib/cli
@@ -156,7 +156,7 @@ lint: ## golangci-lint (with gofumpt and go vet) on every module, and actionlint
 	$(GOLANGCI_LINT) run --allow-parallel-runners $(MODULES:%=./%/...) ./integration/compat/testdata/*probe
 	$(ACTIONLINT) .github/workflows/*.yml
 
-vulnerabilities: ## known ones in what users get, and the checksums of its dependencies
+vulnerabilities: ## scan the shipped modules for known vulnerabilities, and verify checksums
 	.ci/unpublished .ci/vulnerabilities $(SHIPPED)
 
 sbom: ## the library's bill of materials, in sbom.json (CycloneDX)
