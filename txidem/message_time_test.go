@@ -67,10 +67,10 @@ func TestRetentionIsRefusedBelowItsFloor(t *testing.T) {
 	t.Parallel()
 	floor := RetentionFloor{Redelivery: 24 * time.Hour, LongestOutage: 48 * time.Hour}
 	for problem, cfg := range map[string]Config{
-		"must be positive":         {Retention: -time.Second},
-		"1m0s, and the shortest":   {Retention: time.Minute, Retry: RetryPolicy{MaxTime: time.Hour}},
-		"Floor.LongestOutage 48h0": {Retention: 72 * time.Hour, Floor: floor},
-		"the shortest that is sound is 1281023h": {
+		"must be positive":           {Retention: -time.Second},
+		"1m0s, and the safe minimum": {Retention: time.Minute, Retry: RetryPolicy{MaxTime: time.Hour}},
+		"Floor.LongestOutage 48h0":   {Retention: 72 * time.Hour, Floor: floor},
+		"the safe minimum is 1281023h": {
 			Retention: time.Hour, Floor: RetentionFloor{Redelivery: math.MaxInt64, LongestOutage: math.MaxInt64 / 2},
 		},
 		"negative": {Floor: RetentionFloor{Redelivery: -1}},

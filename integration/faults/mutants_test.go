@@ -85,9 +85,9 @@ var mutants = []mutant{
 	{
 		name: "a token that does not grow",
 		edits: []edit{{
-			"internal/sqlgen/lease.go",
-			"lease_token = greatest({clock}, {last}::bigint + 1)",
-			"lease_token = least(1, {last}::bigint + 1)",
+			"internal/sqlgen/sql/lease.sql.tmpl",
+			"lease_token = greatest({{micros .Now}}, {{.Extra 1}}::bigint + 1)",
+			"lease_token = least(1, {{.Extra 1}}::bigint + 1)",
 		}},
 		cells:     "TestMatrix/^Lease$/^leased$/^one_statement$/^drop",
 		complaint: "a broken promise",

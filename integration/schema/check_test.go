@@ -328,7 +328,7 @@ func TestCheckOfTheSession(t *testing.T) {
 		{"default_transaction_read_only", "on", nil, []string{"default_transaction_read_only is on for this role"}},
 		{"default_transaction_read_only", "on", readWrite, []string{"TxOptions overrides that for Process, but Remember and Forget fail"}},
 		{"default_transaction_deferrable", "on", nil, nil},
-		{"client_encoding", "LATIN1", nil, []string{"client_encoding is LATIN1: an id with other than ASCII characters"}},
+		{"client_encoding", "LATIN1", nil, []string{"client_encoding is LATIN1: a non-ASCII id is stored differently"}},
 		{"client_encoding", "UNICODE", nil, nil},
 		{"statement_timeout", "0", nil, nil},
 		{"statement_timeout", "5001", nil, nil},
@@ -372,7 +372,7 @@ func TestCheckOnAStandby(t *testing.T) {
 	require.NoError(t, err, "nothing to do, so nothing is written")
 	require.Empty(t, report.Applied)
 	_, err = migrations.Apply(ctx, pool, &migrations.Config{Table: "later"})
-	require.ErrorContains(t, err, "migrations: a transaction: ")
+	require.ErrorContains(t, err, "migrations: beginning a transaction: ")
 	require.ErrorContains(t, err, "connect to the primary")
 }
 

@@ -3,7 +3,6 @@ package readme
 
 import (
 	"os"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -64,20 +63,6 @@ func RequireIn(t *testing.T, blocks []Block, examples ...string) {
 		for line := range strings.Lines(after) {
 			require.Contains(t, compiled, line)
 		}
-	}
-}
-
-var (
-	code = regexp.MustCompile("(?s)```.*?```|`[^`]*`")
-	link = regexp.MustCompile(`\]\(([^)#:\s]+)(#[^)]*)?\)`)
-)
-
-// RequireLinks fails t unless each link of a page to another file leads to one.
-func RequireLinks(t *testing.T, page string) {
-	t.Helper()
-	for _, found := range link.FindAllStringSubmatch(code.ReplaceAllString(Read(t, page), ""), -1) {
-		_, err := os.Stat(filepath.Join(filepath.Dir(page), found[1]))
-		require.NoError(t, err, "a link of %s", page)
 	}
 }
 
