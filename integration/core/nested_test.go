@@ -2,6 +2,7 @@ package core
 
 import (
 	"context"
+	"database/sql"
 	"testing"
 	"time"
 
@@ -122,6 +123,27 @@ func TestGuardInAGuardOfAnotherPool(t *testing.T) {
 	})
 	w.RequireEffects(1)
 	other.RequireEffects(1)
+}
+
+// A handler may pass its message on to another database/sql pool, but not claim it again in its own.
+func TestNestedGuardsOfNewSQL(t *testing.T) {
+	t.Parallel()
+	open := func() *sql.DB { return fixture.New(t).OpenSQL(fixture.SQLDrivers["pgx"]) }
+	run := func(ctx context.Context, db *sql.DB, fn func(context.Context, *sql.Tx) error) (txidem.Outcome, error) {
+		g, err := txidem.NewSQL(db, &txidem.Config{Consumer: fixture.Consumer})
+		require.NoError(t, err)
+		return txidem.RunSQL(ctx, db, nil, g, "m", fn)
+	}
+	own, other := open(), open()
+	noop := func(context.Context, *sql.Tx) error { return nil }
+	_, err := run(t.Context(), own, func(ctx context.Context, _ *sql.Tx) error {
+		require.ErrorIs(t, fixture.ErrorOf(run(ctx, own, noop)), txidem.ErrAlreadyClaimed)
+		outcome, err := run(ctx, other, noop)
+		require.NoError(t, err)
+		require.Equal(t, txidem.Processed, outcome)
+		return nil
+	})
+	require.NoError(t, err)
 }
 
 // labelled lends the connections of a pool. Two of them can not be compared when their labels are slices.

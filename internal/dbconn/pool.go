@@ -31,10 +31,14 @@ type Pool struct {
 
 // ID is equal for Pools over the same driver pool.
 func (p *Pool) ID() handlerctx.PoolID {
-	if reflect.ValueOf(p.Pgx).Comparable() {
+	switch {
+	case p.SQL != nil:
+		return p.SQL
+	case reflect.ValueOf(p.Pgx).Comparable():
 		return p.Pgx
+	default:
+		return p
 	}
-	return p
 }
 
 // Acquire takes a connection from the pgx pool.
