@@ -133,7 +133,7 @@ var handlerMistakes = map[string]mistake{
 				return err
 			})
 		},
-		says: []string{"failed with no fault injected", "ended by a statement of the handler", "ends the handler's transaction"},
+		says: []string{"failed with no fault injected", "a statement of the handler ended it", "ends the handler's transaction"},
 	},
 	"a COMMIT by the connection": {
 		deliver: func(*world) deliver {

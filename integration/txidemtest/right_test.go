@@ -70,7 +70,7 @@ func guarded(deliver withGuard, options ...pgx.TxOptions) deliver {
 // A concurrent duplicate has a different cause.
 func claimTimedOut(err error) bool {
 	var inFlight *txidem.InFlightError
-	return errors.As(err, &inFlight) && strings.HasPrefix(inFlight.Cause, "no answer to the claim")
+	return errors.As(err, &inFlight) && strings.HasPrefix(inFlight.Cause, "no response to the claim")
 }
 
 // atOnce bounds how many handlers are broken at once. Break spends most of its time waiting.
