@@ -10,11 +10,12 @@ func TestPinCheck(t *testing.T) {
 	t.Parallel()
 	for name, tc := range map[string]struct{ change, failure string }{
 		"tests and docs":   {change: `echo >>txidem/id_test.go; echo >>README.md; git commit -qam change`},
-		"committed change": {`echo >>txidem/id.go; git commit -qam change`, "stale pin"},
+		"committed change": {`echo >>txidem/guard.go; git commit -qam change`, "stale pin"},
 		"new migration":    {`touch migrations/9999_new.up.sql`, "stale pin"},
+		"SQL template":     {`echo >>internal/sqlgen/sql/claim.sql.tmpl`, "stale pin"},
 		"squashed history": {`git checkout -q --orphan squashed; git commit -qm all`, "not in this branch's history"},
 		"workspace":        {`grep -v ^replace go.work >edited; mv edited go.work`, "go.work does not replace"},
-		"raised":           {change: `echo >>txidem/id.go; git commit -qam change; .ci/pins raise`},
+		"raised":           {change: `echo >>txidem/guard.go; git commit -qam change; .ci/pins raise`},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
