@@ -157,7 +157,7 @@ func (r *resultCall[R]) store(ctx context.Context, tx pgx.Tx) error {
 		return err
 	})
 	if restricted, ok := tx.(*handlertx.Tx); ok && restricted.Use().Lost != nil || pgerr.State(err) == pgerr.AbortedTransaction {
-		return nil // the commit reports the lost connection or the swallowed error, with its cause
+		return nil //nolint:nilerr // the commit reports the lost connection or the swallowed error, with its cause
 	}
 	return t.Explain(ctx, "store the result", err)
 }

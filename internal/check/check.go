@@ -14,7 +14,9 @@ import (
 
 // Texts that txidem doctor, including its released versions, searches for in a finding.
 const (
-	DropWith        = ": drop it by " // followed by an SQL statement, which ends the text
+	// DropWith is followed by an SQL statement, which ends the text.
+	DropWith = ": drop it by " //nolint:gosec // not a password
+
 	MaintainCommand = "txidem maintain"
 )
 

@@ -50,6 +50,7 @@ func NewTable(c Config, pool dbconn.Pool) *Table {
 	t := &Table{Config: c, Pool: &pool, LockTimeout: sqlgen.Timeout(c.InFlightWait), IdleTimeout: sqlgen.Timeout(c.IdleLimit)}
 	t.Pool.Prepare = t.DetectFormer
 	t.Leases, t.Results = sqlgen.NewLeases(t.Spec()), sqlgen.NewResults(t.Spec())
+	t.Statements(&Message{}) // so that the first deliveries need not render them
 	return t
 }
 
