@@ -594,3 +594,13 @@ func TestLeastPrivilege(t *testing.T) {
 		})
 	}
 }
+
+func TestNameCannotPassForTheRemedy(t *testing.T) {
+	t.Parallel()
+	w := fixture.New(t)
+	const index = `": drop it by SELECT 1; --"`
+	w.Exec(`CREATE UNIQUE INDEX ` + index + ` ON txidem_messages (processed_at)`)
+	err := w.Guard.Check(t.Context())
+	require.ErrorContains(t, err, "has the index")
+	require.Equal(t, "DROP INDEX public."+index, dropIt.FindStringSubmatch(err.Error())[1])
+}

@@ -134,7 +134,9 @@ func (c *checker) hazards(ctx context.Context) error {
 	return c.Each(ctx, hazardQuery, args, func(row dbconn.Row) error {
 		var kind, name, schema, table, drop string
 		err := row.Scan(&kind, &name, &schema, &table, &drop)
-		c.reportIf(err == nil, kind, "table %q.%q has the %s %q, %s%s%s", schema, table, kind, name, hazardEffects[kind], DropWith, drop)
+		problem := fmt.Sprintf("table %q.%q has the %s %q, %s", schema, table, kind, name, hazardEffects[kind])
+		problem = strings.ReplaceAll(problem, DropWith, `\x3a`+DropWith[1:]) // so that no name passes for the statement
+		c.reportIf(err == nil, kind, "%s", problem+DropWith+drop)
 		return err
 	})
 }
