@@ -35,7 +35,8 @@ type Result struct {
 
 // ProcessBatch processes many messages in one transaction. It claims the ids, calls fn with the transaction and the indexes of
 // the new messages, and commits. The results are in the order of ids. A repeated id is a Duplicate of its first occurrence, or
-// shares its error. An empty id is always new.
+// shares its error. If their fingerprints, or their times in a partitioned table, differ, it gets [ErrInFlight] instead. An
+// empty id is always new.
 //
 // If fn fails, the transaction rolls back and the batch is retried in halves, until the failing messages are isolated and the
 // others are processed. One failing message in n costs about 2·log2(n) more calls of fn; see also [WithSavepoints]. A failure
@@ -68,9 +69,10 @@ func WrapBatch[M any](
 	mustSetUp("WrapBatch", g.readyForPgx())
 	extract := mustExtractors[M]("WrapBatch", g.table, collect(nil, opts))
 	return func(ctx context.Context, msgs []M) []Result {
+		opts := extract.batchOptions(msgs, opts)
 		return g.ProcessBatch(ctx, mapSlice(msgs, id), func(ctx context.Context, tx pgx.Tx, fresh []int) error {
 			return h(ctx, tx, mapSlice(fresh, func(i int) M { return msgs[i] }))
-		}, extract.batchOptions(msgs, opts)...)
+		}, opts...)
 	}
 }
 

@@ -38,7 +38,8 @@ type Config struct {
 	// Schema is the schema of the record table, at most 63 bytes. search_path is not used. Default "public".
 	Schema string
 
-	// Table is the name of the record table, at most 52 bytes. Default "txidem_messages".
+	// Table is the name of the record table, at most 52 bytes. Default "txidem_messages", or "babelqueue_idempotency" for
+	// [LayoutBabelQueue].
 	Table string
 
 	// InFlightWait is how long a claim waits for a concurrent delivery of the same message before it fails with [ErrInFlight].

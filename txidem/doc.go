@@ -50,7 +50,7 @@
 // Begin creates a savepoint, as usual. Writing through the pool instead is not exactly-once, and can deadlock the pool.
 //
 // A handler can run more than once per delivery, each time in a new transaction; see [RetryPolicy]. Give the context a
-// deadline: nothing else limits the wait for a pooled connection or an unresponsive server.
+// deadline: nothing else limits the wait for a pooled connection, a statement or COMMIT.
 //
 // The [manual] covers each topic in full. Paths such as docs/errors.md refer to it.
 //

@@ -216,11 +216,9 @@ func (d *delivery) call(ctx context.Context, handler func(context.Context) error
 	return d.mon.callHandler(ctx, func(ctx context.Context) error { return holding.Call(ctx, handler) })
 }
 
-// callInTx is call for a handler that holds a connection of pool. Package poolwatch finds it in stack traces by its name.
+// callInTx is call for a handler that holds a connection of pool.
 func (d *delivery) callInTx(ctx context.Context, pool poolwatch.Pool, handler func(context.Context) error) error {
-	d.g.handlers.Enter(pool)
-	defer d.g.handlers.Leave()
-	return d.call(ctx, handler)
+	return d.call(ctx, func(ctx context.Context) error { return d.g.handlers.Run(ctx, pool, handler) })
 }
 
 func handlerFailed(ctx context.Context, tx *dbconn.Tx, err error, use handlertx.Use) attemptResult {

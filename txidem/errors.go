@@ -18,8 +18,8 @@ var (
 	ErrInvalidID = fault.ErrInvalidID
 
 	// ErrInFlight means that another delivery of the message was still in progress after [Config.InFlightWait], that the
-	// message is leased, or that the table was locked or the server unresponsive for that long. Nothing is stored: retry the
-	// message. An [*InFlightError] has the cause.
+	// message is leased, or that the table was locked or the server unresponsive for that long. Do not ack the message:
+	// retry it. An [*InFlightError] has the cause.
 	ErrInFlight = fault.ErrInFlight
 
 	// ErrCommitUnknown means that the connection broke during COMMIT and the outcome could not be determined. Retry the
@@ -42,8 +42,8 @@ var (
 	// policy suppresses it, which [Guard.Check] reports. Nothing is stored.
 	ErrNoRecord = fault.AsSystem(errors.New("txidem: the claim created no record: run Guard.Check"))
 
-	// ErrTooOld means that the message has no record and is older than [Config.Retention], or than records that were deleted
-	// under a shorter retention. It may have been processed before. It is permanent; see [Config.RunTooOld].
+	// ErrTooOld means that the message has no live record and is older than [Config.Retention], or than records that were
+	// deleted under a shorter retention. It may have been processed before. It is permanent; see [Config.RunTooOld].
 	ErrTooOld = Permanent(errors.New("txidem: the message is older than the retention, and may have been processed before: " +
 		"dead-letter it, or use Replay to run it"))
 
@@ -71,7 +71,7 @@ var (
 
 // Programming errors. A delivery that returns one stores nothing, unless noted.
 var (
-	// ErrMisuse matches every programming error. It is [Retryable] for a setup problem: a nil handler, or a Guard, option or
+	// ErrMisuse matches the misuse of a delivery. It is [Retryable] for a setup problem: a nil handler, or a Guard, option or
 	// argument that does not fit the call. It is permanent for a handler that misuses its transaction or pipeline: the errors
 	// below, COPY FROM STDIN or a callback for an empty statement in a pipeline, and queuing after the pipeline was sent.
 	ErrMisuse = handlertx.ErrMisuse

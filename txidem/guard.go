@@ -50,7 +50,7 @@ func New(db DB, cfg *Config) (*Guard, error) {
 }
 
 // NewSQL is [New] for a database/sql pool, with any PostgreSQL driver that takes $1 placeholders. Use the Guard with [RunSQL]
-// or [Guard.ClaimSQL]. It ignores [Config.TxOptions].
+// or [Guard.ClaimSQL]. Its transactions do not use [Config.TxOptions].
 //
 // Process, Pipeline, ProcessBatch, ProcessResult, Replay and Move need a Guard from New, and return [ErrMisuse] for this one.
 func NewSQL(db *sql.DB, cfg *Config) (*Guard, error) {

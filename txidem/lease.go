@@ -8,8 +8,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/jackc/pgx/v5"
-
 	"github.com/txidem/txidem-go/internal/dbconn"
 	"github.com/txidem/txidem-go/internal/fault"
 	"github.com/txidem/txidem-go/internal/handlertx"
@@ -178,8 +176,8 @@ func (l *Lease) Confirm(ctx context.Context) error {
 	return l.finish(ctx, l.m.g.table.Leases.Confirm)
 }
 
-// Complete is like Confirm, but also succeeds after the lease has expired, unless another delivery has taken the message over.
-// Prefer it to Confirm: finished work is then not repeated. It waits for a takeover that is in progress.
+// Complete is like Confirm, but also succeeds after the lease has expired, unless another delivery has taken the message over
+// or a sweep has deleted the lease. Prefer it to Confirm: finished work is then not repeated. It waits for a takeover in progress.
 func (l *Lease) Complete(ctx context.Context) error {
 	if l.ID() == "" {
 		return nil
@@ -248,7 +246,7 @@ func (l *Lease) awaitReplication(ctx context.Context, server dbconn.ServerID) er
 }
 
 func (l *Lease) lostIfGone(err error) error {
-	if errors.Is(err, pgx.ErrNoRows) {
+	if errors.Is(err, record.ErrNoLease) {
 		return l.m.withKey(ErrLeaseLost)
 	}
 	return err

@@ -33,10 +33,10 @@ func WrapLease[M any](
 	mustSetUp("WrapLease", checkLease(g.table, d))
 	extract := mustExtractors[M]("WrapLease", g.table, collect(nil, opts))
 	return func(ctx context.Context, msg M) error {
-		o := collect(g.cfg.Observer, extract.options(msg, opts))
-		mon := newMonitor(&g.cfg, id(msg), o)
+		msgID, o := id(msg), collect(g.cfg.Observer, extract.options(msg, opts))
+		mon := newMonitor(&g.cfg, msgID, o)
 		_, err := mon.deliver(ctx, func(ctx context.Context) (Outcome, error) {
-			l, outcome, err := g.lease(ctx, mon.ID, d, o, mon)
+			l, outcome, err := g.lease(ctx, msgID, d, o, mon)
 			handler := func(ctx context.Context) error { return h(ctx, l, msg) }
 			switch outcome {
 			case Unguarded:

@@ -19,7 +19,7 @@ type PipelineHandler = func(ctx context.Context, b *pgx.Batch) error
 // Pipeline is [Guard.Process] for a handler that knows its statements in advance. The claim, the statements and the commit take
 // one round trip, where Process takes two plus one per statement.
 //
-// fn queues the statements in b. It runs before the claim, even for a duplicate, so it must have no other effect. If it returns
+// fn queues the statements in b. It normally runs before the claim, even for a duplicate, so it must have no other effect. If it returns
 // an error, nothing is sent. A retry can call it again with a new batch. Transaction control and COPY FROM STDIN are rejected.
 // Callbacks run before COMMIT, which then takes a second round trip.
 //
@@ -59,8 +59,9 @@ type pipeline struct {
 	batch    *pgx.Batch         // the handler's
 	queued   int                // its length when the handler returned
 	queries  []*pgx.QueuedQuery // its queries, without the empty ones
-	doubtful bool               // one of them may end the transaction
-	reusable bool               // none of them has run, so a retry need not call the handler
+	framing  framing
+	doubtful bool // one of them may end the transaction
+	reusable bool // none of them has run, so a retry need not call the handler
 }
 
 // attempt sends everything at once. While a COMMIT is being resolved, it claims first and then sends the statements.
@@ -77,7 +78,7 @@ func (p *pipeline) attempt(ctx context.Context, d *delivery) attemptResult {
 	}
 	p.reusable = true
 	return d.withTx(ctx, func(claimCtx context.Context, claim *span, tx *dbconn.Tx) attemptResult {
-		a := &pipelineAttempt{pipeline: p, d: d, tx: tx, framing: p.chooseFraming()}
+		a := &pipelineAttempt{pipeline: p, d: d, tx: tx}
 		if err := a.sendAndClaim(claimCtx); err != nil {
 			res := a.claimFailed(claimCtx, err)
 			claim.end(res.outcome, res.err)
@@ -117,6 +118,7 @@ func (p *pipeline) queue(ctx context.Context) error {
 			return handlertx.Misuse(fmt.Sprintf("txidem: statement %d of the pipeline is empty but has a callback: remove it", i+1))
 		}
 	}
+	p.framing = p.chooseFraming()
 	return nil
 }
 

@@ -26,7 +26,6 @@ type pipelineAttempt struct {
 	*pipeline
 	d         *delivery
 	tx        *dbconn.Tx
-	framing   framing
 	sent      *pgx.Batch
 	results   pgx.BatchResults
 	watchable bool // the server was asked to send the warnings of COMMIT

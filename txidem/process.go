@@ -18,7 +18,7 @@ type Handler = func(ctx context.Context, tx pgx.Tx) error
 // Process begins a transaction, claims the message id, calls fn with the transaction, and commits. What fn writes through tx
 // commits together with the message's record, and so happens exactly once. Anything else that fn does can be repeated.
 //
-// The outcome is [Processed], [Duplicate] (fn was not called) or [Unguarded] (id is empty): ack the message. For an error,
+// The outcome is [Processed], [Duplicate] (it was processed before) or [Unguarded] (id is empty): ack the message. For an error,
 // [Settle] says what to do. If fn returns an error or panics, nothing is stored, and the error is returned or the panic
 // continues. If ctx ends, nothing is stored unless COMMIT was already sent.
 //

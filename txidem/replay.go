@@ -9,8 +9,8 @@ import (
 )
 
 // Replay is [Guard.Process] for a message that must run again, for example after a fix to its handler. Every call runs fn,
-// however old the message is. The first effect is not undone: fn must replace it or add to it. The record is replaced in fn's
-// transaction, so a failed replay changes nothing. [DeliveryEvent.Replay] is set.
+// however old the message is, unless its partition was dropped. The first effect is not undone: fn must replace it or add to
+// it. The record is replaced in fn's transaction, so a failed replay changes nothing. [DeliveryEvent.Replay] is set.
 //
 // Replay waits up to [Config.InFlightWait] for a concurrent delivery, and returns [ErrInFlight] for a leased message. After
 // [ErrCommitUnknown], check for the effect before calling it again. It discards a stored result: to get a new one, call

@@ -25,7 +25,7 @@ type MemoryConfig struct {
 }
 
 // MemoryStore is an in-memory [ClaimingStore], for tests and for single-process consumers that can lose the set on a restart.
-// It is safe for concurrent use, and the zero value is an empty store with the default limits. Each call of Remember frees the
+// It is safe for concurrent use, and the zero value is an empty store with the default limits. Adding an id frees the
 // expired ids. Its methods return an [*IDError] for an invalid id.
 type MemoryStore struct {
 	mu     sync.Mutex

@@ -33,7 +33,7 @@ const (
 	StepDelivery StepKind = "delivery"
 
 	// StepClaim occurs once per attempt. It covers acquiring a connection, BEGIN, the claim with its wait, and the lookup. It
-	// has an outcome if that ends the call: Duplicate, or Claimed for a lease or a caller's transaction.
+	// has an outcome if that ends the call, such as Duplicate, or Claimed for a lease or a caller's transaction.
 	StepClaim StepKind = "claim"
 
 	// StepHandler is a call of the handler. In a pipeline it precedes the claim, and the callbacks are a second StepHandler.

@@ -71,6 +71,14 @@ func requireDeadlockWarning(t *testing.T, lines logLines, consumer string) {
 	require.Empty(t, lines)
 }
 
+// belowFrames calls fn as an application would, from several layers down.
+func belowFrames(n int, fn func() error) error {
+	if n == 0 {
+		return fn()
+	}
+	return belowFrames(n-1, fn)
+}
+
 // The tests in this file read the process's log and goroutines, so they do not run in parallel.
 func TestHandlersThatUseThePoolAreReported(t *testing.T) {
 	for name, handle := range map[string]func(context.Context, *fixture.World) error{
@@ -78,7 +86,7 @@ func TestHandlersThatUseThePoolAreReported(t *testing.T) {
 			return fixture.ErrorOf(w.Pool.Exec(ctx, fixture.InsertOK))
 		},
 		"Process": func(ctx context.Context, w *fixture.World) error {
-			return fixture.ErrorOf(w.Guard.Process(ctx, "nested", w.OK))
+			return belowFrames(4, func() error { return fixture.ErrorOf(w.Guard.Process(ctx, "nested", w.OK)) })
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -136,7 +136,7 @@ func TestCheckOfPartitions(t *testing.T) {
 	w.Exec(`DROP TABLE txidem_messages`)
 	w.Exec(`CREATE TABLE txidem_messages (message_id text COLLATE "C", consumer text COLLATE "C", message_time timestamptz,
 		processed_at timestamptz, PRIMARY KEY (message_id, consumer, message_time)) PARTITION BY RANGE (message_time)`)
-	fixture.RequireFound(t, w.Guard.Check(t.Context()), []string{"end in less than two days (none)"})
+	fixture.RequireFound(t, w.Guard.Check(t.Context()), []string{"end in less than two days (upper bound: none)"})
 }
 
 // A delivery locks the partitions of its own messages and no others, so that an old one can go while its handler is at work.
@@ -175,4 +175,18 @@ func TestDeliveryLocksItsPartitionsOnly(t *testing.T) {
 		w.Exec(`UPDATE days SET processed_at = processed_at - interval '2 days' WHERE message_id = 'b'`)
 	}
 	require.LessOrEqual(t, tried, 4, "deliveries that locked partitions of other messages")
+}
+
+// A time that is truncated to Go's zero time is still part of the key.
+func TestTimeJustAfterZero(t *testing.T) {
+	t.Parallel()
+	w := fixture.New(t, fixture.PartitionedTable, fixture.PartitionedGuard(time.Now()), fixture.Expiring)
+	ancient := time.Time{}.Add(time.Nanosecond)
+	_, err := w.Guard.Process(t.Context(), "ancient", w.OK, txidem.WithMessageTime(ancient))
+	require.Equal(t, txidem.Park, txidem.Settle(err, 1).Action, err)
+
+	results := w.Guard.ProcessBatch(t.Context(), []string{"valid", "ancient"},
+		func(context.Context, pgx.Tx, []int) error { return nil }, txidem.WithMessageTimes([]time.Time{time.Now(), ancient}))
+	require.Equal(t, txidem.Processed, results[0].Outcome)
+	require.Equal(t, txidem.Park, txidem.Settle(results[1].Err, 1).Action, results[1].Err)
 }

@@ -33,7 +33,7 @@ func (c *checker) partitions(ctx context.Context) error {
 	var first, last string
 	var endSoon, beginLate bool
 	err := c.Row(ctx, partitionQuery, t.Schema, t.Name, sqlgen.Seconds(t.Retention)).Scan(&first, &last, &endSoon, &beginLate)
-	c.reportIf(endSoon, "partitions", "the partitions of %s end in less than two days (%s), and later messages will fail: "+
+	c.reportIf(endSoon, "partitions", "the partitions of %s end in less than two days (upper bound: %s), and later messages will fail: "+
 		"run migrations.RunMaintainer, or %s", t, last, MaintainCommand)
 	c.reportIf(beginLate, "partitions", "the partitions of %s begin at %s and do not cover the whole Retention: earlier "+
 		"messages are rejected, because they may have been processed: wait until the Retention is covered, or recreate the "+

@@ -17,7 +17,7 @@ var (
 
 	// ownAcquirers take connections for deliveries, and handlerCallers run a handler in a transaction.
 	ownAcquirers   = []string{internal + "dbconn.(*Pool).Acquire", internal + "dbconn.(*Pool).Do", txidem + "(*sqlMode).attempt"}
-	handlerCallers = []string{txidem + "(*delivery).callInTx"}
+	handlerCallers = []string{internal + "poolwatch.(*Watch).Run"}
 
 	libraries = []string{txidem, internal, "github.com/jackc/", "database/sql."}
 )

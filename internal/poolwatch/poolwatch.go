@@ -3,6 +3,7 @@
 package poolwatch
 
 import (
+	"context"
 	"database/sql"
 	"log/slog"
 	"sync"
@@ -56,8 +57,15 @@ type Watch struct {
 	warned   time.Time
 }
 
-// Enter notes that a handler starts, with a connection of pool.
-func (w *Watch) Enter(pool Pool) {
+// Run calls a handler that holds a connection of pool. Call it directly around the handler: waitingCaller searches for it in
+// stack traces, which have only 32 frames.
+func (w *Watch) Run(ctx context.Context, pool Pool, handler func(context.Context) error) error {
+	w.enter(pool)
+	defer w.leave()
+	return handler(ctx)
+}
+
+func (w *Watch) enter(pool Pool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.running++
@@ -66,8 +74,7 @@ func (w *Watch) Enter(pool Pool) {
 	}
 }
 
-// Leave notes that a handler has returned.
-func (w *Watch) Leave() {
+func (w *Watch) leave() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.running--

@@ -114,14 +114,15 @@ func abort(ctx context.Context, tx *dbconn.Tx, err error) error {
 	return dbconn.ExplainReadOnly(tx.Conn.Conn(), err)
 }
 
-// Claim claims a message through any driver, one statement at a time. The form is Owned or Joined.
+// Claim claims a message through any driver, one statement at a time. The form is Owned or Joined. Joined calls only
+// QueryRow, since a caller's wrapper of pgx.Tx may implement no more.
 func (t *Table) Claim(ctx context.Context, q dbconn.Querier, m *Message, form Form) (claimed bool, err error) {
 	b := &pgx.Batch{}
 	t.QueueClaim(b, m, form)
 	claim := b.QueuedQueries[b.Len()-1]
 	err = dbconn.WithTimeout(ctx, t.ClaimTimeout(), func(ctx context.Context) (err error) {
 		for _, before := range b.QueuedQueries[:b.Len()-1] {
-			if err := q.Run(ctx, before.SQL, before.Arguments...); err != nil {
+			if err := q.Row(ctx, before.SQL, before.Arguments...).Scan(new(int64), new(string), new(int64)); err != nil {
 				return err
 			}
 		}

@@ -2,6 +2,7 @@ package record
 
 import (
 	"context"
+	"errors"
 	"math/rand/v2"
 	"time"
 
@@ -9,6 +10,9 @@ import (
 
 	"github.com/txidem/txidem-go/internal/dbconn"
 )
+
+// ErrNoLease means that a statement found no lease with the given token.
+var ErrNoLease = errors.New("txidem: no such lease")
 
 // Term is the result of granting or extending a lease.
 type Term struct {
@@ -18,7 +22,7 @@ type Term struct {
 	Server   dbconn.ServerID
 }
 
-// SetLeaseEnd runs Leases.Grant, Extend or Revive. If the lease is gone, the error matches pgx.ErrNoRows.
+// SetLeaseEnd runs Leases.Grant, Extend or Revive. If the lease is gone, it returns ErrNoLease.
 func (t *Table) SetLeaseEnd(
 	ctx context.Context, q dbconn.Querier, query string, m *Message, token int64, d time.Duration,
 ) (Term, error) {
@@ -26,7 +30,7 @@ func (t *Table) SetLeaseEnd(
 	var until int64
 	err := q.Row(ctx, query, t.KeyArgs(m, token, d.Seconds())...).Scan(&term.Token, &until, &term.Server)
 	term.Until = time.UnixMicro(until)
-	return term, t.Explain(ctx, "set the end of the lease", err)
+	return term, t.explainLease(ctx, "set the end of the lease", err)
 }
 
 // TokenFloor returns the token that a new lease must exceed, in case the expired lease that it replaces is ahead of the clock.
@@ -42,15 +46,15 @@ func (t *Table) TokenFloor(ctx context.Context, q dbconn.Querier, m *Message) (t
 	return token + rand.N(time.Second.Microseconds()), nil //nolint:gosec // not a secret
 }
 
-// FinishLease runs Leases.Confirm or Complete, with retries. If the lease is gone, the error matches pgx.ErrNoRows.
+// FinishLease runs Leases.Confirm or Complete, with retries. If the lease is gone, it returns ErrNoLease.
 func (t *Table) FinishLease(ctx context.Context, query string, m *Message, token int64) (server dbconn.ServerID, err error) {
 	err = t.Pool.Do(ctx, func(s dbconn.Session) error {
-		return t.Explain(ctx, "confirm the lease", s.Row(ctx, query, t.KeyArgs(m, token)...).Scan(&server))
+		return t.explainLease(ctx, "confirm the lease", s.Row(ctx, query, t.KeyArgs(m, token)...).Scan(&server))
 	})
 	return server, err
 }
 
-// ReleaseLease releases a lease, with retries. If it is already gone, the error matches pgx.ErrNoRows.
+// ReleaseLease releases a lease, with retries. If it is already gone, it returns ErrNoLease.
 func (t *Table) ReleaseLease(ctx context.Context, m *Message, token int64) error {
 	retried := false
 	return t.Pool.Do(ctx, func(s dbconn.Session) error {
@@ -59,9 +63,16 @@ func (t *Table) ReleaseLease(ctx context.Context, m *Message, token int64) error
 			released, err = s.Exists(ctx, t.Leases.Expire, t.KeyArgs(m, token)...)
 		}
 		if err == nil && !released && !retried { // on a retry, the attempt whose response was lost has released it
-			return pgx.ErrNoRows
+			return ErrNoLease
 		}
 		retried = true
 		return t.Explain(ctx, "release the lease", err)
 	})
+}
+
+func (t *Table) explainLease(ctx context.Context, operation string, err error) error {
+	if errors.Is(err, pgx.ErrNoRows) {
+		return ErrNoLease
+	}
+	return t.Explain(ctx, operation, err)
 }

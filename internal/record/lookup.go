@@ -80,7 +80,7 @@ func (t *Table) Peek(ctx context.Context, q dbconn.Querier, m *Message) (found R
 		for {
 			s := t.byMessage(t.lookups(m).Quick, m)
 			args := t.args(s)
-			if s.time.IsZero() { // a timed lookup always returns a row, and accepts a NULL time
+			if s.time == nil { // a timed lookup always returns a row, and accepts a NULL time
 				s.sql, args = t.Statements(m).LookTimed.Quick, append(args, nil)
 			}
 			if found, err = scan(q.Row(ctx, s.sql, args...)); err != nil || !t.NeedsHorizon(found, m) {

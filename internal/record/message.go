@@ -33,7 +33,7 @@ func (m *Message) Timed() bool { return !m.Time.IsZero() && !m.AnyAge && !m.Clai
 // TimeOf returns the time of a message: given, or else the time in its id, or else zero. ok is false if the table needs a time
 // and there is none.
 func (t *Table) TimeOf(id string, given time.Time) (_ time.Time, ok bool) {
-	if given.IsZero() && t.MessageTime != nil {
+	if id != "" && given.IsZero() && t.MessageTime != nil {
 		if fromID, known := t.MessageTime(id); known {
 			given = fromID
 		}

@@ -12,7 +12,7 @@ type statement struct {
 	sql         string
 	id          string
 	settings    []string // timeouts
-	time        time.Time
+	time        *time.Time
 	fingerprint []byte
 }
 
@@ -20,7 +20,7 @@ type statement struct {
 func (t *Table) byKey(query string, m *Message, settings ...string) statement {
 	s := statement{sql: query, id: m.ID, settings: settings}
 	if t.Layout.TimeInKey() {
-		s.time = m.Time
+		s.time = &m.Time
 	}
 	return s
 }
@@ -29,7 +29,7 @@ func (t *Table) byKey(query string, m *Message, settings ...string) statement {
 func (t *Table) byMessage(query string, m *Message, settings ...string) statement {
 	s := t.byKey(query, m, settings...)
 	if m.Timed() {
-		s.time = m.Time
+		s.time = &m.Time
 	}
 	s.fingerprint = m.Fingerprint
 	return s
@@ -40,8 +40,8 @@ func (t *Table) args(s statement) []any {
 	for _, setting := range s.settings {
 		args = append(args, setting)
 	}
-	if !s.time.IsZero() {
-		args = append(args, s.time)
+	if s.time != nil {
+		args = append(args, *s.time)
 	}
 	if s.fingerprint != nil {
 		args = append(args, s.fingerprint)
@@ -75,8 +75,8 @@ func groupBy(messages []*Message, statementOf func(*Message) statement) []*group
 		}
 		g := groups[i]
 		g.ids = append(g.ids, s.id)
-		if !s.time.IsZero() {
-			g.times = append(g.times, s.time)
+		if s.time != nil {
+			g.times = append(g.times, *s.time)
 		}
 		if s.fingerprint != nil {
 			g.fingerprints = append(g.fingerprints, s.fingerprint)

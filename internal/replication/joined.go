@@ -5,6 +5,8 @@ import (
 	"errors"
 	"time"
 
+	"github.com/jackc/pgx/v5"
+
 	"github.com/txidem/txidem-go/internal/dbconn"
 	"github.com/txidem/txidem-go/internal/fault"
 	"github.com/txidem/txidem-go/internal/sqlgen"
@@ -34,12 +36,18 @@ func (w *Waiter) AwaitJoined(ctx context.Context, server dbconn.ServerID, tx dbc
 
 // scratch runs a write and undoes it. The transaction stays usable if the write fails.
 func scratch(ctx context.Context, tx dbconn.Querier, write string) error {
-	if err := tx.Run(ctx, sqlgen.BeginScratch); err != nil {
+	run := func(statement string) error { // by QueryRow alone; see record.Table.Claim
+		if err := tx.Row(ctx, statement).Scan(new(string)); !errors.Is(err, pgx.ErrNoRows) {
+			return err
+		}
+		return nil
+	}
+	if err := run(sqlgen.BeginScratch); err != nil {
 		return err
 	}
-	failed := tx.Run(ctx, write)
+	failed := run(write)
 	for _, undo := range sqlgen.EndScratch {
-		if err := tx.Run(ctx, undo); err != nil {
+		if err := run(undo); err != nil {
 			return err
 		}
 	}
