@@ -131,7 +131,7 @@ func (b *batch) run(ctx context.Context) {
 
 // admit returns the valid messages without repetitions, and maps the index of each repetition to that of its first occurrence.
 func (b *batch) admit(ctx context.Context) (unique []*batchItem, repeats map[int]int) {
-	repeats = map[int]int{}
+	unique, repeats = make([]*batchItem, 0, len(b.items)), map[int]int{}
 	byID := make(map[string]*batchItem, len(b.items))
 	for i := range b.items {
 		m, err := b.g.admit(ctx, b.results[i].ID, b.opts.forMessage(i))
@@ -241,13 +241,16 @@ func (b *batch) fail(items []*batchItem, err error) {
 }
 
 // report passes the results to the observer and the tracer.
-func (b *batch) report(ctx context.Context, whole *span, start time.Time) {
+func (b *batch) report(ctx context.Context, whole span, start time.Time) {
 	var firstErr error
 	if i := slices.IndexFunc(b.results, func(r Result) bool { return r.Err != nil }); i >= 0 {
 		firstErr = b.results[i].Err
 	}
 	defer whole.end(0, firstErr)
 	progress.Note(ctx, slices.ContainsFunc(b.results, func(r Result) bool { return r.Err == nil && r.Outcome != Duplicate }))
+	if b.opts.observer == nil {
+		return
+	}
 	e := b.event
 	e.Consumer, e.Total = b.g.cfg.Consumer, time.Since(start)
 	for i, r := range b.results {

@@ -32,7 +32,7 @@ type batchPart struct {
 
 // deliver makes the part's attempts. If it succeeds, every item is settled.
 func (p *batchPart) deliver(ctx context.Context) attemptResult {
-	d := &delivery{g: p.g, mode: p, mon: newMonitor(&p.g.cfg, "", p.opts)}
+	d := &delivery{g: p.g, mode: p, mon: *newMonitor(&p.g.cfg, "", p.opts)}
 	defer func() {
 		p.event.Claim += d.mon.Claim
 		p.event.Handler += d.mon.Handler

@@ -57,10 +57,14 @@ func failed(ctx context.Context, f retry.Failure) attemptResult {
 type delivery struct {
 	g         *Guard
 	mode      mode
-	mon       *monitor
+	mon       monitor
 	budget    retry.Budget
 	doubtful  bool        // see history
 	resolving *resolution // nil unless the outcome of a COMMIT is unknown
+
+	// The state of the current attempt in withTx.
+	claim span
+	tx    dbconn.Tx
 }
 
 // resolution determines the outcome of a COMMIT by claiming again. The claim waits for the old transaction: a record then
@@ -69,7 +73,7 @@ type resolution struct {
 	unknown *fault.CommitUnknownError
 	ctx     context.Context // outlives the caller's
 	cancel  context.CancelFunc
-	span    *span
+	span    span
 }
 
 // run makes attempts until a result is final or the budget is spent.
@@ -130,9 +134,9 @@ func (d *delivery) history() history {
 
 // transact makes an attempt in a pgx transaction: BEGIN with the claim, the handler, and COMMIT.
 func (d *delivery) transact(ctx context.Context, m txMode) attemptResult {
-	return d.withTx(ctx, func(claimCtx context.Context, claim *span, tx *dbconn.Tx) attemptResult {
+	return d.withTx(ctx, func(claimCtx context.Context, tx *dbconn.Tx) attemptResult {
 		outcome, err := m.begin(claimCtx, tx, d.history())
-		claim.endClaim(outcome, err)
+		d.claim.endClaim(outcome, err)
 		switch {
 		case err != nil:
 			return d.claimFailedIn(claimCtx, tx, err)
@@ -147,18 +151,19 @@ func (d *delivery) transact(ctx context.Context, m txMode) attemptResult {
 }
 
 // withTx starts the claim step and lends a connection to attempt. It rolls back whatever attempt leaves open.
-func (d *delivery) withTx(ctx context.Context, attempt func(context.Context, *span, *dbconn.Tx) attemptResult) attemptResult {
-	claimCtx, claim := d.mon.start(d.claimContext(ctx), StepClaim)
-	defer claim.end(0, errPanicked)
+func (d *delivery) withTx(ctx context.Context, attempt func(context.Context, *dbconn.Tx) attemptResult) attemptResult {
+	var claimCtx context.Context
+	claimCtx, d.claim = d.mon.start(d.claimContext(ctx), StepClaim)
+	defer d.claim.end(0, errPanicked)
 	conn, err := d.g.table.Pool.Acquire(claimCtx)
 	if err != nil {
-		claim.end(0, err)
+		d.claim.end(0, err)
 		return d.claimFailed(claimCtx, err, false)
 	}
 	defer conn.Release()
-	tx := &dbconn.Tx{Conn: conn}
-	defer tx.Rollback(ctx)
-	return attempt(claimCtx, claim, tx)
+	d.tx = dbconn.Tx{Conn: conn}
+	defer d.tx.Rollback(ctx)
+	return attempt(claimCtx, &d.tx)
 }
 
 // claimFailed classifies a failure before the handler.

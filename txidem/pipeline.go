@@ -77,14 +77,14 @@ func (p *pipeline) attempt(ctx context.Context, d *delivery) attemptResult {
 		return failed(ctx, retry.Failure{Phase: retry.PhaseQueue, Err: err})
 	}
 	p.reusable = true
-	return d.withTx(ctx, func(claimCtx context.Context, claim *span, tx *dbconn.Tx) attemptResult {
+	return d.withTx(ctx, func(claimCtx context.Context, tx *dbconn.Tx) attemptResult {
 		a := &pipelineAttempt{pipeline: p, d: d, tx: tx}
 		if err := a.sendAndClaim(claimCtx); err != nil {
 			res := a.claimFailed(claimCtx, err)
-			claim.end(res.outcome, res.err)
+			d.claim.end(res.outcome, res.err)
 			return res
 		}
-		claim.end(0, nil)
+		d.claim.end(0, nil)
 		return a.finish(ctx)
 	})
 }

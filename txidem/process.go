@@ -75,7 +75,7 @@ type single struct {
 // deliver admits the message, makes the attempts of mode m, and waits for replication.
 func (s *single) deliver(ctx context.Context, g *Guard, m mode, id string, opts []Option) (Outcome, error) {
 	o := collect(g.cfg.Observer, opts)
-	d := &delivery{g: g, mode: m, mon: newMonitor(&g.cfg, id, o)}
+	d := &delivery{g: g, mode: m, mon: *newMonitor(&g.cfg, id, o)}
 	d.mon.Replay = s.replay
 	return d.mon.deliver(ctx, func(ctx context.Context) (_ Outcome, err error) {
 		if s.message, err = g.admit(ctx, id, o); err != nil {

@@ -56,8 +56,8 @@ type span struct {
 }
 
 // start calls the tracer, if there is one.
-func (t Tracer) start(ctx context.Context, step Step) (stepCtx context.Context, s *span) {
-	stepCtx, s = ctx, &span{}
+func (t Tracer) start(ctx context.Context, step Step) (stepCtx context.Context, s span) {
+	stepCtx = ctx
 	if t == nil {
 		return stepCtx, s
 	}
@@ -108,7 +108,7 @@ func (s *span) endClaim(outcome Outcome, err error) {
 }
 
 // start starts a step, and times it if the event has a duration for it.
-func (m *monitor) start(ctx context.Context, kind StepKind) (context.Context, *span) {
+func (m *monitor) start(ctx context.Context, kind StepKind) (context.Context, span) {
 	ctx, s := m.tracer.start(ctx, Step{Kind: kind, Consumer: m.Consumer, ID: m.ID})
 	switch kind {
 	case StepClaim:

@@ -129,7 +129,7 @@ func (t *Tx) CommitResult(ctx context.Context, err error) error {
 	if status := t.Conn.Conn().PgConn().TxStatus(); err == nil && status != handlertx.StatusIdle {
 		err = fmt.Errorf("txidem: the transaction status is %q after COMMIT", status)
 	}
-	if pgerr.HasText(err, sqlgen.GuardText) {
+	if err != nil && pgerr.HasText(err, sqlgen.GuardText) {
 		return errOtherTx
 	}
 	return commitError(ctx, err)

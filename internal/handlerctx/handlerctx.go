@@ -24,19 +24,27 @@ type Holding struct {
 	Conn  bool     // a connection of the pool; false for a lease
 }
 
+// frame is the context of one handler.
 type frame struct {
+	context.Context
 	Holding
-	outer    *frame
 	returned atomic.Bool
 }
 
 type key struct{}
 
+func (f *frame) Value(k any) any {
+	if k == (key{}) {
+		return f
+	}
+	return f.Context.Value(k)
+}
+
 // Call calls handler with a context that records h until the handler returns.
 func (h Holding) Call(ctx context.Context, handler func(context.Context) error) error {
-	f := &frame{Holding: h, outer: innermost(ctx)}
+	f := &frame{Context: ctx, Holding: h}
 	defer f.returned.Store(true)
-	return handler(context.WithValue(ctx, key{}, f))
+	return handler(f)
 }
 
 // HoldsMessage reports whether ctx comes from a running handler that has claimed the message.
@@ -53,7 +61,7 @@ func HoldsConn(ctx context.Context, pool PoolID) bool {
 }
 
 func holds(ctx context.Context, match func(Holding) bool) bool {
-	for f := innermost(ctx); f != nil; f = f.outer {
+	for f := innermost(ctx); f != nil; f = innermost(f.Context) {
 		if !f.returned.Load() && match(f.Holding) {
 			return true
 		}

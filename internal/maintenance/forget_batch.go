@@ -79,7 +79,7 @@ func (f *Forget) lookUp(ctx context.Context, batch []int) (record.ByID, error) {
 		if err := f.configure(ctx, q, f.Table.InFlightWait, sqlgen.MaxTimeout); err != nil {
 			return err
 		}
-		return q.Each(ctx, f.Table.Statements(&record.Message{}).Look.Many, f.keys(batch).args(), records.Scan)
+		return q.Each(ctx, f.Table.Statements(&record.Message{}).Look.Many, f.keys(batch).args(), records.Scanner())
 	})
 }
 

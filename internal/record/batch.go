@@ -21,13 +21,14 @@ func (t *Table) BeginBatch(
 	ctx context.Context, tx *dbconn.Tx, opts pgx.TxOptions, messages []*Message, wait time.Duration,
 ) (claimed []string, err error) {
 	b, lockTimeout := &pgx.Batch{}, sqlgen.Timeout(wait)
+	shared := sharedArgs{t.Consumer, lockTimeout, t.IdleTimeout}
 	b.BeginTx(opts)
 	t.queueShardWaits(b, tx.Conn.Conn(), lockTimeout)
 	for _, m := range messages {
-		t.queueClear(b, m, lockTimeout)
+		t.queueClear(b, m, shared)
 	}
-	for _, g := range groupBy(messages, func(m *Message) statement { return t.claim(m, batched, lockTimeout) }) {
-		b.Queue(g.sql, t.groupArgs(g)...).QueryRow(func(row pgx.Row) error {
+	for _, g := range groupBy(messages, func(m *Message) statement { return t.claim(m, batched, shared) }) {
+		b.Queue(g.sql, g.args()...).QueryRow(func(row pgx.Row) error {
 			var ids []string
 			err := row.Scan(&ids, nil, &tx.Server)
 			claimed = append(claimed, ids...)
@@ -60,8 +61,8 @@ func (t *Table) queueShardWaits(b *pgx.Batch, conn *pgx.Conn, lockTimeout string
 // LookupBatch reads the records of several messages. With rollback, it ends the transaction in the same round trip.
 func (t *Table) LookupBatch(ctx context.Context, tx *dbconn.Tx, messages []*Message, rollback bool) (ByID, error) {
 	b, found := &pgx.Batch{}, make(ByID, len(messages))
-	for _, g := range groupBy(messages, func(m *Message) statement { return t.byMessage(t.lookups(m).Many, m) }) {
-		b.Queue(g.sql, t.groupArgs(g)...).Query(func(rows pgx.Rows) error { return dbconn.ScanAll(rows, found.Scan) })
+	for _, g := range groupBy(messages, func(m *Message) statement { return t.byMessage(t.lookups(m).Many, m, t.shared.consumer()) }) {
+		b.Queue(g.sql, g.args()...).Query(func(rows pgx.Rows) error { return dbconn.ScanAll(rows, found.Scanner()) })
 	}
 	if rollback {
 		b.Queue(sqlgen.Rollback)
@@ -71,8 +72,8 @@ func (t *Table) LookupBatch(ctx context.Context, tx *dbconn.Tx, messages []*Mess
 
 // Unclaim deletes records that the transaction has inserted.
 func (t *Table) Unclaim(ctx context.Context, tx pgx.Tx, messages []*Message) error {
-	for _, g := range groupBy(messages, func(m *Message) statement { return t.byKey(t.Statements(m).DeleteMany, m) }) {
-		tag, err := tx.Exec(ctx, g.sql, t.groupArgs(g)...)
+	for _, g := range groupBy(messages, func(m *Message) statement { return t.byKey(t.Statements(m).DeleteMany, m, t.shared.consumer()) }) {
+		tag, err := tx.Exec(ctx, g.sql, g.args()...)
 		if err != nil {
 			return err
 		}

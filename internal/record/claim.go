@@ -29,7 +29,7 @@ const (
 )
 
 // claim builds the claim of a message, in every form.
-func (t *Table) claim(m *Message, form Form, lockTimeout string) statement {
+func (t *Table) claim(m *Message, form Form, shared sharedArgs) statement {
 	m.claims++
 	all := t.Statements(m)
 	claims := &all.Claim
@@ -38,23 +38,23 @@ func (t *Table) claim(m *Message, form Form, lockTimeout string) statement {
 	}
 	switch form {
 	case Joined:
-		return t.byMessage(claims.Joined, m, lockTimeout)
+		return t.byMessage(claims.Joined, m, shared.withoutIdle())
 	case Pipelined:
-		return t.byMessage(claims.Pipeline, m, lockTimeout, t.IdleTimeout)
+		return t.byMessage(claims.Pipeline, m, shared)
 	case batched:
-		return t.byMessage(claims.Many, m, lockTimeout, t.IdleTimeout)
+		return t.byMessage(claims.Many, m, shared)
 	default:
-		return t.byMessage(claims.One, m, lockTimeout, t.IdleTimeout)
+		return t.byMessage(claims.One, m, shared)
 	}
 }
 
 // queueClear queues the deletion of the message's stale record, if it has one. It precedes the claim in the same transaction.
-func (t *Table) queueClear(b *pgx.Batch, m *Message, lockTimeout string) {
+func (t *Table) queueClear(b *pgx.Batch, m *Message, shared sharedArgs) {
 	if m.Stale.IsZero() {
 		return
 	}
-	s := t.byKey(t.Statements(m).Clear, m, lockTimeout)
-	args := append(t.args(s), m.Stale)
+	s := t.byKey(t.Statements(m).Clear, m, shared.withoutIdle())
+	args := append(s.args(), m.Stale)
 	if t.Former != "" {
 		args = append(args, m.Replayed)
 	}
@@ -67,9 +67,9 @@ func (t *Table) QueueClaim(b *pgx.Batch, m *Message, form Form) {
 		b.Queue(t.Statements(m).Mark, t.IdleTimeout)
 		return
 	}
-	t.queueClear(b, m, t.LockTimeout)
-	s := t.claim(m, form, t.LockTimeout)
-	b.Queue(s.sql, t.args(s)...)
+	t.queueClear(b, m, t.shared)
+	s := t.claim(m, form, t.shared)
+	b.Queue(s.sql, s.args()...)
 }
 
 // ReadClaim reads the first n results of a batch, the last of which is from QueueClaim, and reports whether the claim succeeded.

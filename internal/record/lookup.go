@@ -9,6 +9,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/txidem/txidem-go/internal/dbconn"
 	"github.com/txidem/txidem-go/internal/fault"
@@ -28,30 +29,49 @@ type Record struct {
 	Server   dbconn.ServerID
 }
 
-// scan reads a row of any lookup. leading receives the columns before the record's.
-func scan(row dbconn.Row, leading ...any) (r Record, err error) {
-	var expired *int64
-	err = row.Scan(append(leading, &r.State, &expired, &r.Clock, &r.Mismatch, &r.Server)...)
-	if errors.Is(err, pgx.ErrNoRows) {
-		return Record{}, nil
+// lookupRow receives a row of any lookup.
+type lookupRow struct {
+	Record
+	id      string // only in a lookup of several messages
+	expired pgtype.Int8
+}
+
+// columns returns the destinations for Scan.
+func (r *lookupRow) columns() []any {
+	return []any{&r.id, &r.State, &r.expired, &r.Clock, &r.Mismatch, &r.Server}
+}
+
+func (r *lookupRow) record() Record {
+	found := r.Record
+	if r.expired.Valid {
+		found.Expired = FromMicros(r.expired.Int64)
 	}
-	if expired != nil {
-		r.Expired = FromMicros(*expired)
+	return found
+}
+
+// scan reads the result of a lookup of one message.
+func scan(row dbconn.Row) (Record, error) {
+	var r lookupRow
+	if err := row.Scan(r.columns()[1:]...); !errors.Is(err, pgx.ErrNoRows) {
+		return r.record(), err
 	}
-	return r, err
+	return Record{}, nil
 }
 
 // ByID holds the result of a lookup of several messages.
 type ByID map[string]Record
 
-// Scan adds a row. If a message has two, the one with its record wins.
-func (all ByID) Scan(row dbconn.Row) error {
-	var id string
-	r, err := scan(row, &id)
-	if r.State != sqlgen.RecordNone || all[id].State == sqlgen.RecordNone {
-		all[id] = r
+// Scanner returns a function that adds a row. If a message has two, the one with its record wins.
+func (all ByID) Scanner() func(dbconn.Row) error {
+	var r lookupRow
+	columns := r.columns()
+	return func(row dbconn.Row) error {
+		err := row.Scan(columns...)
+		if err == nil && (r.State != sqlgen.RecordNone || all[r.id].State == sqlgen.RecordNone) {
+			all[r.id] = r.record()
+		}
+		return err
 	}
-	return err
 }
 
 // lookups chooses the lookup for a message.
@@ -68,8 +88,8 @@ func (t *Table) lookups(m *Message) *sqlgen.Looks {
 
 // Lookup reads the record that a claim has conflicted with.
 func (t *Table) Lookup(ctx context.Context, q dbconn.Querier, m *Message) (Record, error) {
-	s := t.byMessage(t.lookups(m).One, m)
-	found, err := scan(q.Row(ctx, s.sql, t.args(s)...))
+	s := t.byMessage(t.lookups(m).One, m, t.shared.consumer())
+	found, err := scan(q.Row(ctx, s.sql, s.args()...))
 	return found, t.Explain(ctx, opLookup, err)
 }
 
@@ -78,8 +98,8 @@ func (t *Table) Lookup(ctx context.Context, q dbconn.Querier, m *Message) (Recor
 func (t *Table) Peek(ctx context.Context, q dbconn.Querier, m *Message) (found Record, err error) {
 	err = dbconn.WithTimeout(ctx, t.ClaimTimeout(), func(ctx context.Context) (err error) {
 		for {
-			s := t.byMessage(t.lookups(m).Quick, m)
-			args := t.args(s)
+			s := t.byMessage(t.lookups(m).Quick, m, t.shared.consumer())
+			args := s.args()
 			if s.time == nil { // a timed lookup always returns a row, and accepts a NULL time
 				s.sql, args = t.Statements(m).LookTimed.Quick, append(args, nil)
 			}
@@ -94,12 +114,12 @@ func (t *Table) Peek(ctx context.Context, q dbconn.Querier, m *Message) (found R
 // LookupAndRollback is Lookup and ROLLBACK in one round trip. It can return fault.ErrClaimAgain.
 func (t *Table) LookupAndRollback(ctx context.Context, tx *dbconn.Tx, m *Message) (Record, error) {
 	lookups := t.lookups(m)
-	s := t.byMessage(lookups.One, m)
+	s := t.byMessage(lookups.One, m, t.shared.consumer())
 	if m.claims == 1 {
 		s.sql = lookups.Quick
 	}
 	b := &pgx.Batch{}
-	b.Queue(s.sql, t.args(s)...)
+	b.Queue(s.sql, s.args()...)
 	b.Queue(sqlgen.Rollback)
 	results := tx.Conn.SendBatch(ctx, b)
 	found, err := scan(results.QueryRow())
@@ -121,8 +141,8 @@ func (t *Table) RollbackAndLookup(ctx context.Context, tx *dbconn.Tx, m *Message
 	if conn.PgConn().TxStatus() != handlertx.StatusIdle {
 		b.ExecParams(sqlgen.Rollback, nil, nil, nil, nil)
 	}
-	s := t.byMessage(t.lookups(m).Quick, m)
-	b.ExecParams(s.sql, textParams(t.args(s)), nil, nil, nil)
+	s := t.byMessage(t.lookups(m).Quick, m, t.shared.consumer())
+	b.ExecParams(s.sql, textParams(s.args()), nil, nil, nil)
 	results := conn.PgConn().ExecBatch(ctx, b)
 	for results.NextResult() {
 		rows := pgx.RowsFromResultReader(conn.TypeMap(), results.ResultReader())

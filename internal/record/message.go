@@ -38,7 +38,10 @@ func (t *Table) TimeOf(id string, given time.Time) (_ time.Time, ok bool) {
 			given = fromID
 		}
 	}
-	return Storable(given), !given.IsZero() || !t.Layout.TimeInKey()
+	if given.IsZero() {
+		return given, !t.Layout.TimeInKey()
+	}
+	return Storable(given), true
 }
 
 // Storable truncates a time to microseconds, and clamps it to the years that every text format can represent.

@@ -6,19 +6,26 @@ import (
 	"time"
 )
 
-// statement is a statement about one message. Its parameters are the id, the consumer, the settings, and then the time and the
+// sharedArgs are the arguments that do not depend on the message: the consumer, the lock timeout and the idle timeout. Each
+// statement takes a prefix of them.
+type sharedArgs []any
+
+func (a sharedArgs) consumer() sharedArgs    { return a[:1] }
+func (a sharedArgs) withoutIdle() sharedArgs { return a[:2] }
+
+// statement is a statement about one message. Its parameters are the id, the shared ones, and then the time and the
 // fingerprint if they are set.
 type statement struct {
 	sql         string
 	id          string
-	settings    []string // timeouts
+	shared      sharedArgs
 	time        *time.Time
 	fingerprint []byte
 }
 
 // byKey returns a statement that takes the key of a message's record.
-func (t *Table) byKey(query string, m *Message, settings ...string) statement {
-	s := statement{sql: query, id: m.ID, settings: settings}
+func (t *Table) byKey(query string, m *Message, shared sharedArgs) statement {
+	s := statement{sql: query, id: m.ID, shared: shared}
 	if t.Layout.TimeInKey() {
 		s.time = &m.Time
 	}
@@ -26,8 +33,8 @@ func (t *Table) byKey(query string, m *Message, settings ...string) statement {
 }
 
 // byMessage returns a claim or lookup, which also takes what the server has to check or compare.
-func (t *Table) byMessage(query string, m *Message, settings ...string) statement {
-	s := t.byKey(query, m, settings...)
+func (t *Table) byMessage(query string, m *Message, shared sharedArgs) statement {
+	s := t.byKey(query, m, shared)
 	if m.Timed() {
 		s.time = &m.Time
 	}
@@ -35,11 +42,8 @@ func (t *Table) byMessage(query string, m *Message, settings ...string) statemen
 	return s
 }
 
-func (t *Table) args(s statement) []any {
-	args := []any{s.id, t.Consumer}
-	for _, setting := range s.settings {
-		args = append(args, setting)
-	}
+func (s statement) args() []any {
+	args := append(append(make([]any, 0, len(s.shared)+3), s.id), s.shared...)
 	if s.time != nil {
 		args = append(args, *s.time)
 	}
@@ -51,14 +55,14 @@ func (t *Table) args(s statement) []any {
 
 // KeyArgs returns the arguments that identify a message's record, followed by more.
 func (t *Table) KeyArgs(m *Message, more ...any) []any {
-	return append(t.args(t.byKey("", m)), more...)
+	return append(t.byKey("", m, t.shared.consumer()).args(), more...)
 }
 
 // group is a statement about several messages. It takes arrays of their ids, times and fingerprints.
 type group struct {
 	sql          string
 	ids          []string
-	settings     []string
+	shared       sharedArgs
 	times        []time.Time
 	fingerprints [][]byte
 }
@@ -71,7 +75,7 @@ func groupBy(messages []*Message, statementOf func(*Message) statement) []*group
 		s := statementOf(m)
 		i := slices.IndexFunc(groups, func(g *group) bool { return g.sql == s.sql })
 		if i < 0 {
-			i, groups = len(groups), append(groups, &group{sql: s.sql, settings: s.settings})
+			i, groups = len(groups), append(groups, &group{sql: s.sql, shared: s.shared, ids: make([]string, 0, len(messages))})
 		}
 		g := groups[i]
 		g.ids = append(g.ids, s.id)
@@ -86,11 +90,8 @@ func groupBy(messages []*Message, statementOf func(*Message) statement) []*group
 	return groups
 }
 
-func (t *Table) groupArgs(g *group) []any {
-	args := []any{g.ids, t.Consumer}
-	for _, setting := range g.settings {
-		args = append(args, setting)
-	}
+func (g *group) args() []any {
+	args := append([]any{g.ids}, g.shared...)
 	if g.times != nil {
 		args = append(args, g.times)
 	}

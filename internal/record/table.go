@@ -40,17 +40,21 @@ type Table struct {
 	// InFlightWait and IdleLimit as PostgreSQL settings.
 	LockTimeout, IdleTimeout string
 
-	statements sync.Map              // variant to *sqlgen.Statements
-	horizons   atomic.Int64          // the sqlgen.Horizons that are known to be readable
-	former     atomic.Pointer[Shape] // nil until DetectFormer has found the table
+	shared   sharedArgs
+	basic    *sqlgen.Statements    // of the zero variant
+	horizons atomic.Int64          // the sqlgen.Horizons that are known to be readable
+	former   atomic.Pointer[Shape] // nil until DetectFormer has found the table
+
+	mu       sync.RWMutex
+	variants map[variant]*sqlgen.Statements
 }
 
 // NewTable returns a Table whose connections come from pool. It sends nothing.
 func NewTable(c Config, pool dbconn.Pool) *Table {
 	t := &Table{Config: c, Pool: &pool, LockTimeout: sqlgen.Timeout(c.InFlightWait), IdleTimeout: sqlgen.Timeout(c.IdleLimit)}
-	t.Pool.Prepare = t.DetectFormer
+	t.Pool.Prepare, t.variants = t.DetectFormer, map[variant]*sqlgen.Statements{}
 	t.Leases, t.Results = sqlgen.NewLeases(t.Spec()), sqlgen.NewResults(t.Spec())
-	t.Statements(&Message{}) // so that the first deliveries need not render them
+	t.shared, t.basic = sharedArgs{t.Consumer, t.LockTimeout, t.IdleTimeout}, t.render(variant{})
 	return t
 }
 

@@ -10,7 +10,7 @@ type variant struct {
 	horizons            sqlgen.Horizons // the horizon tables that the role can read
 }
 
-// Statements returns the SQL for a message. Each variant is rendered on first use.
+// Statements returns the SQL for a message. Variants are rendered on first use.
 func (t *Table) Statements(m *Message) *sqlgen.Statements {
 	v := variant{fingerprint: m.Fingerprint != nil, leased: m.Leased}
 	if former := t.former.Load(); former != nil {
@@ -20,11 +20,19 @@ func (t *Table) Statements(m *Message) *sqlgen.Statements {
 		v.horizons = sqlgen.Horizons(t.horizons.Load())
 		v.recent = m.claims <= 1 && t.seemsRecent(m)
 	}
-	s, found := t.statements.Load(v)
-	if !found {
-		s, _ = t.statements.LoadOrStore(v, t.render(v))
+	if v == (variant{}) {
+		return t.basic
 	}
-	return s.(*sqlgen.Statements)
+	t.mu.RLock()
+	s := t.variants[v]
+	t.mu.RUnlock()
+	if s == nil {
+		s = t.render(v)
+		t.mu.Lock()
+		defer t.mu.Unlock()
+		t.variants[v] = s
+	}
+	return s
 }
 
 // render keeps one claim for the recent and old messages of a batch, so that it locks them in the order of their ids.
