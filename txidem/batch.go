@@ -47,12 +47,12 @@ func (g *Guard) ProcessBatch(
 	if err := g.readyForPgx(); err != nil {
 		return failedResults(ids, err)
 	}
-	o := collect(g.cfg.Observer, opts)
+	o := collect(opts)
 	if err := cmp.Or(needHandler("ProcessBatch", fn != nil), o.validateBatch(len(ids)), checkBatchSize(ids)); err != nil {
 		return failedResults(ids, err)
 	}
 	b := &batch{
-		g: g, fn: fn, opts: o, wait: g.cfg.InFlightWait,
+		g: g, fn: fn, opts: o, wait: g.cfg.InFlightWait, trySavepoints: o.savepoints,
 		items: make([]batchItem, len(ids)), results: failedResults(ids, errPanicked),
 	}
 	b.run(ctx)
@@ -67,7 +67,7 @@ func WrapBatch[M any](
 		panic("txidem: WrapBatch needs a guard, an id function and a handler")
 	}
 	mustSetUp("WrapBatch", g.readyForPgx())
-	extract := mustExtractors[M]("WrapBatch", g.table, collect(nil, opts))
+	extract := mustExtractors[M]("WrapBatch", g.table, collect(opts))
 	return func(ctx context.Context, msgs []M) []Result {
 		opts := extract.batchOptions(msgs, opts)
 		return g.ProcessBatch(ctx, mapSlice(msgs, id), func(ctx context.Context, tx pgx.Tx, fresh []int) error {
@@ -104,8 +104,9 @@ type batch struct {
 	items   []batchItem
 	results []Result
 
-	wait  time.Duration // for a concurrent delivery
-	event DeliveryEvent // sums the durations of the parts
+	wait          time.Duration // for a concurrent delivery
+	trySavepoints bool          // after the next failure
+	event         DeliveryEvent // sums the durations of the parts
 }
 
 type batchItem struct {
@@ -177,8 +178,8 @@ func (b *batch) process(ctx context.Context, items []*batchItem, savepoints bool
 		b.wait = noWait
 		return b.process(ctx, left, savepoints) // shows whether it is the table or a series of deliveries
 	case savepoints:
-		b.opts.savepoints = false // they could not isolate the failure
-	case b.opts.savepoints:
+		b.trySavepoints = false // they could not isolate the failure
+	case b.trySavepoints:
 		return b.process(ctx, left, true)
 	}
 	half := len(left) / 2
@@ -248,13 +249,14 @@ func (b *batch) report(ctx context.Context, whole span, start time.Time) {
 	}
 	defer whole.end(0, firstErr)
 	progress.Note(ctx, slices.ContainsFunc(b.results, func(r Result) bool { return r.Err == nil && r.Outcome != Duplicate }))
-	if b.opts.observer == nil {
+	observer := b.opts.observerOr(b.g.cfg.Observer)
+	if observer == nil {
 		return
 	}
 	e := b.event
 	e.Consumer, e.Total = b.g.cfg.Consumer, time.Since(start)
 	for i, r := range b.results {
 		e.ID, e.Outcome, e.Err, e.Attempts, e.TooOld = r.ID, r.Outcome, r.Err, b.items[i].attempts, b.items[i].AnyAge
-		b.opts.observer.notify(ctx, e)
+		observer.notify(ctx, e)
 	}
 }

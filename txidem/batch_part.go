@@ -55,6 +55,8 @@ func (p *batchPart) attempt(ctx context.Context, d *delivery) attemptResult {
 	return d.transact(ctx, p)
 }
 
+func (p *batchPart) Guarded() bool { return len(p.claimed) > 0 }
+
 func (p *batchPart) claimedIDs() []string { return p.claimed }
 
 func (p *batchPart) committed(server dbconn.ServerID) {

@@ -64,7 +64,7 @@ func (g *Guard) ClaimSQL(ctx context.Context, tx SQLTx, id string, opts ...Optio
 
 // join claims a message in the caller's transaction, and reports that to the observer and the tracer.
 func (g *Guard) join(ctx context.Context, tx dbconn.Querier, id string, opts []Option) (Outcome, error) {
-	o := collect(g.cfg.Observer, opts)
+	o := collect(opts)
 	mon := newMonitor(&g.cfg, id, o)
 	outcome, err := mon.observe(ctx, func(ctx context.Context) (Outcome, error) {
 		return mon.trace(ctx, StepClaim, func(ctx context.Context) (outcome Outcome, err error) {

@@ -24,6 +24,9 @@ type mode interface {
 	// attempt makes one attempt. When it returns, its transaction has ended and its connection is released.
 	attempt(ctx context.Context, d *delivery) attemptResult
 
+	// Guarded reports whether the attempt has claimed anything.
+	Guarded() bool
+
 	// claimedIDs returns the ids that are claimed while the handler runs, in ascending order.
 	claimedIDs() []string
 
@@ -236,7 +239,7 @@ func handlerFailed(ctx context.Context, tx *dbconn.Tx, err error, use handlertx.
 
 // afterCommit classifies the result of COMMIT.
 func (d *delivery) afterCommit(ctx context.Context, err error, use handlertx.Use, server dbconn.ServerID) attemptResult {
-	guarded := len(d.mode.claimedIDs()) > 0
+	guarded := d.mode.Guarded()
 	if err != nil {
 		return failed(ctx, retry.Failure{Phase: retry.PhaseCommit, Err: err, Use: use, Guarded: guarded})
 	}

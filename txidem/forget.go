@@ -25,7 +25,7 @@ func (g *Guard) Forget(ctx context.Context, id string) error {
 
 // forget also reports whether the message had a record.
 func (g *Guard) forget(ctx context.Context, id string) (removed bool, err error) {
-	m, err := g.admit(ctx, id, &options{})
+	m, err := g.admit(ctx, id, noOptions)
 	if err != nil || !m.Guarded() {
 		return false, err
 	}
@@ -136,7 +136,7 @@ func (g *Guard) ForgetEach(ctx context.Context, ids []string, o ForgetOptions, r
 	}
 	var invalid error
 	for i, id := range ids {
-		if _, invalid = g.admit(ctx, id, &options{}); invalid != nil {
+		if _, invalid = g.admit(ctx, id, noOptions); invalid != nil {
 			ids = ids[:i]
 			break
 		}

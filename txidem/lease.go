@@ -53,7 +53,7 @@ func (g *Guard) Lease(ctx context.Context, id string, d time.Duration, opts ...O
 		return nil, 0, err
 	}
 	var l *Lease
-	o := collect(g.cfg.Observer, opts)
+	o := collect(opts)
 	mon := newMonitor(&g.cfg, id, o)
 	outcome, err := mon.observe(ctx, func(ctx context.Context) (outcome Outcome, err error) {
 		l, outcome, err = g.lease(ctx, id, d, o, mon)

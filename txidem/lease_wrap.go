@@ -31,9 +31,9 @@ func WrapLease[M any](
 	}
 	mustSetUp("WrapLease", g.ready())
 	mustSetUp("WrapLease", checkLease(g.table, d))
-	extract := mustExtractors[M]("WrapLease", g.table, collect(nil, opts))
+	extract := mustExtractors[M]("WrapLease", g.table, collect(opts))
 	return func(ctx context.Context, msg M) error {
-		msgID, o := id(msg), collect(g.cfg.Observer, extract.options(msg, opts))
+		msgID, o := id(msg), collect(extract.options(msg, opts))
 		mon := newMonitor(&g.cfg, msgID, o)
 		_, err := mon.deliver(ctx, func(ctx context.Context) (Outcome, error) {
 			l, outcome, err := g.lease(ctx, msgID, d, o, mon)

@@ -109,7 +109,9 @@ type monitor struct {
 }
 
 func newMonitor(cfg *Config, id string, o *options) *monitor {
-	return &monitor{DeliveryEvent: DeliveryEvent{Consumer: cfg.Consumer, ID: id}, observer: o.observer, tracer: cfg.Tracer}
+	return &monitor{
+		DeliveryEvent: DeliveryEvent{Consumer: cfg.Consumer, ID: id}, observer: o.observerOr(cfg.Observer), tracer: cfg.Tracer,
+	}
 }
 
 // deliver is observe within a StepDelivery.

@@ -32,7 +32,7 @@ func (f batchOption) applyToBatch(o *options) { f(o) }
 
 // WithObserver replaces [Config.Observer]. Use it to tell apart handlers that share a Guard, or to observe [WrapSeen] over
 // another [Store].
-func WithObserver(obs Observer) Option { return option(func(o *options) { o.observer = obs }) }
+func WithObserver(obs Observer) Option { return option(func(o *options) { o.observer = &obs }) }
 
 // WithSavepoints isolates the failing messages of a batch with one savepoint per message, instead of by halving the batch. Use
 // it if several messages of a batch can fail. The first attempt still covers the whole batch. After a failure, the handler is
@@ -85,7 +85,7 @@ func FingerprintOf[M any](f func(M) []byte) Option {
 
 // options are the options of one call.
 type options struct {
-	observer   Observer
+	observer   *Observer // nil for Config.Observer
 	savepoints bool
 	codec      ResultCodec
 	fallback   func(result []byte) bool
@@ -98,15 +98,28 @@ type options struct {
 	timeOf, fingerprintOf any
 }
 
+// noOptions is the result of collecting none. Like all collected options, it is never modified.
+var noOptions = &options{}
+
 // collect applies the options that are not nil.
-func collect[O BatchOption](observer Observer, opts []O) *options {
-	o := &options{observer: observer}
+func collect[O BatchOption](opts []O) *options {
+	if len(opts) == 0 {
+		return noOptions
+	}
+	o := &options{}
 	for _, opt := range opts {
 		if BatchOption(opt) != nil {
 			opt.applyToBatch(o)
 		}
 	}
 	return o
+}
+
+func (o *options) observerOr(configured Observer) Observer {
+	if o.observer != nil {
+		return *o.observer
+	}
+	return configured
 }
 
 // validate returns an error if an option is only for wrappers.

@@ -41,7 +41,7 @@ func WrapPipeline[M any](
 		panic("txidem: WrapPipeline needs a guard, an id function and a handler")
 	}
 	mustSetUp("WrapPipeline", g.readyForPgx())
-	extract := mustExtractors[M]("WrapPipeline", g.table, collect(nil, opts))
+	extract := mustExtractors[M]("WrapPipeline", g.table, collect(opts))
 	return func(ctx context.Context, msg M) error {
 		queue := func(ctx context.Context, b *pgx.Batch) error { return h(ctx, b, msg) }
 		_, err := g.Pipeline(ctx, id(msg), queue, extract.options(msg, opts)...)

@@ -44,7 +44,7 @@ func Wrap[M any](
 		panic("txidem: Wrap needs a guard, an id function and a handler")
 	}
 	mustSetUp("Wrap", g.readyForPgx())
-	extract := mustExtractors[M]("Wrap", g.table, collect(nil, opts))
+	extract := mustExtractors[M]("Wrap", g.table, collect(opts))
 	return func(ctx context.Context, msg M) error {
 		run := func(ctx context.Context, tx pgx.Tx) error { return h(ctx, tx, msg) }
 		_, err := g.Process(ctx, id(msg), run, extract.options(msg, opts)...)
@@ -74,7 +74,7 @@ type single struct {
 
 // deliver admits the message, makes the attempts of mode m, and waits for replication.
 func (s *single) deliver(ctx context.Context, g *Guard, m mode, id string, opts []Option) (Outcome, error) {
-	o := collect(g.cfg.Observer, opts)
+	o := collect(opts)
 	d := &delivery{g: g, mode: m, mon: *newMonitor(&g.cfg, id, o)}
 	d.mon.Replay = s.replay
 	return d.mon.deliver(ctx, func(ctx context.Context) (_ Outcome, err error) {

@@ -77,7 +77,7 @@ func ProcessResult[R any](
 	if err := cmp.Or(needHandler("ProcessResult", fn != nil), g.readyForPgx()); err != nil {
 		return none, 0, err
 	}
-	r := &resultCall[R]{opts: collect(nil, opts)}
+	r := &resultCall[R]{opts: collect(opts)}
 	r.fn = func(ctx context.Context, tx pgx.Tx) (err error) {
 		if r.value, err = fn(ctx, tx); err != nil || !r.Guarded() {
 			return err
@@ -101,7 +101,7 @@ func (g *Guard) ValidateResults(opts ...Option) error {
 	if err := g.readyForPgx(); err != nil {
 		return err
 	}
-	o := collect(nil, opts)
+	o := collect(opts)
 	return cmp.Or(g.table.Require(layout.Results), o.validate(), o.supportedBy(g.table))
 }
 

@@ -98,14 +98,14 @@ type seenSet struct {
 }
 
 func mustSeenSet(wrapper string, s Store, opts []Option) seenSet {
-	set := seenSet{store: s, cfg: &Config{}, opts: collect(nil, opts)}
+	set := seenSet{store: s, cfg: &Config{}, opts: collect(opts)}
 	if set.opts.validateBatch(0) != nil {
 		panic("txidem: " + wrapper + " takes no options for times or fingerprints: use Config.MessageTime")
 	}
 	if g, ok := s.(*Guard); ok {
 		mustSetUp(wrapper, g.ready())
 		mustSetUp(wrapper, set.opts.supportedBy(g.table))
-		set.cfg, set.opts = &g.cfg, collect(g.cfg.Observer, opts)
+		set.cfg = &g.cfg
 	}
 	return set
 }

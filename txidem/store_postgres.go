@@ -15,7 +15,7 @@ import (
 // Seen reports whether this consumer has processed the message, through any API. It does not see an uncommitted claim. It
 // returns [ErrInFlight] if the message is leased, or if the table is locked for longer than [Config.InFlightWait].
 func (g *Guard) Seen(ctx context.Context, id string) (bool, error) {
-	m, err := g.admit(context.Background(), id, &options{}) // a lookup cannot wait for its own handler, so that may call it
+	m, err := g.admit(context.Background(), id, noOptions) // a lookup cannot wait for its own handler, so that may call it
 	if err != nil || !m.Guarded() {
 		return false, err
 	}
@@ -43,7 +43,7 @@ func (g *Guard) Seen(ctx context.Context, id string) (bool, error) {
 // Remember records the message as processed, unless it already is. Like Process, it waits up to [Config.InFlightWait] for a
 // transaction that has claimed the message, and then returns [ErrInFlight].
 func (g *Guard) Remember(ctx context.Context, id string) error {
-	m, err := g.admit(ctx, id, &options{})
+	m, err := g.admit(ctx, id, noOptions)
 	if err != nil || !m.Guarded() {
 		return err
 	}
@@ -73,7 +73,7 @@ func (g *Guard) Claim(ctx context.Context, id string) (bool, error) {
 	if err := g.ready(); err != nil {
 		return false, err
 	}
-	l, outcome, err := g.lease(ctx, id, ClaimTime, &options{}, &monitor{})
+	l, outcome, err := g.lease(ctx, id, ClaimTime, noOptions, &monitor{})
 	if l != nil {
 		g.leases.add(l)
 	}

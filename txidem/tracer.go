@@ -131,6 +131,9 @@ func (m *monitor) trace(ctx context.Context, kind StepKind, fn func(context.Cont
 
 // traceErr is trace for a step without an outcome.
 func (m *monitor) traceErr(ctx context.Context, kind StepKind, fn func(context.Context) error) error {
-	_, err := m.trace(ctx, kind, func(ctx context.Context) (Outcome, error) { return 0, fn(ctx) })
+	ctx, s := m.start(ctx, kind)
+	defer s.end(0, errPanicked)
+	err := fn(ctx)
+	s.end(0, err)
 	return err
 }

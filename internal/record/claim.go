@@ -89,7 +89,7 @@ func ReadClaim(tx *dbconn.Tx, results pgx.BatchResults, n int) (claimed bool, er
 // Begin sends BEGIN and the claim in one round trip, and reports whether the claim succeeded. The caller must end tx, unless
 // there is an error.
 func (t *Table) Begin(ctx context.Context, tx *dbconn.Tx, opts pgx.TxOptions, m *Message) (claimed bool, err error) {
-	b := &pgx.Batch{}
+	b := &pgx.Batch{QueuedQueries: make([]*pgx.QueuedQuery, 0, 3)}
 	b.BeginTx(opts)
 	t.QueueClaim(b, m, Owned)
 	send := func() (err error) {
