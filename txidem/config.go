@@ -85,12 +85,12 @@ type Config struct {
 	// MessageTime returns the creation time that a message id contains, as [TimeOfUUIDv7] and [TimeOfULID] do. [TimeOf] and
 	// [WithMessageTime] take precedence, but Seen, Remember, Forget and Move have only this function.
 	//
-	// A known time extends the guarantee beyond Retention: an older message without a record is rejected with [ErrTooOld]
+	// With a Retention, a known time extends the guarantee: an older message without a record is rejected with [ErrTooOld]
 	// instead of running again. One more than five minutes ahead is rejected with [ErrFromFuture]. Default nil.
 	MessageTime func(id string) (made time.Time, known bool)
 
 	// RunTooOld processes a message that would be rejected with [ErrTooOld], and sets [DeliveryEvent.TooOld]. Use it if losing
-	// an effect is worse than repeating it. Default false.
+	// an effect is worse than repeating it. It requires a Retention. Default false.
 	RunTooOld bool
 
 	// Observer receives the outcome of every delivery. [SlogObserver] logs them. Default none.

@@ -13,7 +13,7 @@ import (
 )
 
 // WrapLease is [Wrap] for a handler whose effect is outside a transaction. It leases each message for d, renews the lease for as
-// long as h runs, and confirms it when h succeeds. If h fails or panics, it releases the message. d is how long the message of
+// long as h runs, and completes it when h succeeds. If h fails or panics, it releases the message. d is how long the message of
 // a crashed worker stays blocked; 30 seconds is a good choice.
 //
 // The effect is at-least-once. It is repeated if the process dies or loses the database between the effect and the

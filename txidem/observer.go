@@ -50,8 +50,12 @@ type DeliveryEvent struct {
 // Deprecated: Use [DeliveryEvent].
 type Delivery = DeliveryEvent
 
-// SlogObserver logs every delivery to l. Successes and duplicates have level debug, [ErrInFlight] info, unguarded messages and
-// a RememberErr warning, and other errors error. Ids are truncated to 64 bytes.
+// SlogObserver logs every delivery to l, with the id truncated to 64 bytes. The levels are:
+//
+//   - Debug for successes and duplicates;
+//   - Info for [ErrInFlight];
+//   - Warn for unguarded messages and a RememberErr;
+//   - Error for any other error.
 func SlogObserver(l *slog.Logger) Observer {
 	return func(ctx context.Context, e DeliveryEvent) {
 		l.LogAttrs(ctx, e.level(), "txidem delivery", e.attrs()...)

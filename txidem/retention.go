@@ -19,8 +19,8 @@ import (
 
 // RetentionFloor is the minimum for [Config.Retention]. A record is needed for as long as its message can be redelivered.
 type RetentionFloor struct {
-	// Redelivery is how long after processing the broker can redeliver a message while consumers are running: the queue's own
-	// retention, or the visibility timeout multiplied by the delivery limit.
+	// Redelivery is how long after processing a duplicate can arrive while consumers are running. Add the queue's retention,
+	// the time to redrive a dead letter, and the time in which a producer can resend.
 	Redelivery time.Duration
 
 	// LongestOutage is how long the consumers can be down, or the queue paused, without that time counting towards Redelivery.
@@ -36,7 +36,7 @@ func (c Config) validateRetention() error {
 	case f.Redelivery < 0 || f.LongestOutage < 0:
 		return fieldError("Floor", errors.New("has a negative duration"))
 	case c.RunTooOld && c.Retention == 0:
-		return fieldError("RunTooOld", errors.New("is set without Retention: remove it, because no message is too old"))
+		return fieldError("RunTooOld", errors.New("is set without Retention: remove it, or set a Retention"))
 	case c.Retention < 0:
 		return fieldError("Retention", fmt.Errorf("is %s: it must be positive, or 0 to keep records forever", c.Retention))
 	case c.Retention > 0 && c.Retention < floor:
@@ -123,7 +123,7 @@ func (g *Guard) Sweep(ctx context.Context, o SweepOptions) (SweepResult, error) 
 	return o.run(ctx, maintenance.SweepExpired(g.table, g.cfg.SweepAge()))
 }
 
-// RunSweeper calls [Guard.Sweep] immediately, and then after each pause of every, give or take 10 %, until ctx ends. It returns
+// RunSweeper calls [Guard.Sweep] immediately, and then at the given interval, give or take 10 %, until ctx ends. It returns
 // the context's error, or an error at the start if the arguments are invalid. Run it in every replica: one sweeps at a time.
 //
 // The errors of a sweep go to [SweepOptions.Report]. After an error or [SweepOptions.MaxTime], the next sweep resumes where the

@@ -57,15 +57,15 @@ func newDoctor(a *app) *cobra.Command {
 		Use:   "doctor",
 		Short: "Check the server, table, role and pooler for problems",
 		Long:  aboutDoctor,
-		Example: `  txidem doctor --handler-time 2m --retention ledger=30d --redelivery 14d --outage 7d
-  txidem doctor --watch 1m`,
+		Example: `  txidem doctor --handler-time 2min --retention ledger=30d --redelivery 14d --outage 7d
+  txidem doctor --watch 1min`,
 		Args: exactly(0, "no arguments"),
 		RunE: e.run,
 	}
 	flags := c.Flags()
 	e.retention.addFlag(flags)
 	flags.StringSliceVar(&e.Accept, "accept", nil, "omit the findings with these `names` (repeatable)")
-	flags.Func("redelivery", "`duration` of the broker's redelivery window; retentions must "+
+	flags.Func("redelivery", "`duration` in which duplicates can arrive, including redrives; retentions must "+
 		"exceed this plus --outage", into(&e.Floor.Redelivery))
 	flags.Func("outage", "`duration` of the longest expected consumer outage", into(&e.Floor.LongestOutage))
 	flags.Func("handler-time", "`duration` of the slowest handler; timeouts must exceed it",

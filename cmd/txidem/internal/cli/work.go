@@ -46,7 +46,10 @@ func blockers(ctx context.Context, pool *pgxpool.Pool, c *txidem.Config, pid uin
 func printWork(w *printer, all []work) {
 	rows := [][]any{{"PID", "DURATION", "STATE", "BLOCKED BY", "ROLE", "APPLICATION", "CLIENT"}}
 	for _, one := range all {
-		since := time.Duration(one.Seconds * float64(time.Second)).Round(time.Millisecond)
+		since := time.Duration(one.Seconds * float64(time.Second)).Round(time.Millisecond).String()
+		if one.State == "" {
+			since = "unknown" // the role cannot see this session
+		}
 		rows = append(rows, []any{one.PID, since, one.State, pids(one.WaitsFor), one.Role, one.Application, one.Client})
 	}
 	w.table(rows)
