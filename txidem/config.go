@@ -10,6 +10,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/txidem/txidem-go/internal/layout"
 	"github.com/txidem/txidem-go/internal/msgid"
 	"github.com/txidem/txidem-go/internal/sqlgen"
 	"github.com/txidem/txidem-go/internal/sqltext"
@@ -103,6 +104,40 @@ type Config struct {
 	// safe on your platform, such as "full_page_writes" on storage that cannot tear a page. An unknown name matches nothing.
 	// "table" and "server_version" are rejected, because Check stops at them. Default none.
 	AcceptFindings []string
+}
+
+// Layout is the kind of a record table. docs/layouts.md lists the features of each.
+type Layout int
+
+const (
+	// LayoutPlain is a single table. [Guard.Sweep] deletes its expired records.
+	LayoutPlain Layout = iota
+
+	// LayoutPartitioned is partitioned by message time, so that expired records are removed by dropping a partition. Use it
+	// when deleting rows is too expensive. The time is part of the key: every message needs one ([Config.MessageTime]), and two
+	// messages with the same id and different times are distinct. See docs/partitions.md.
+	LayoutPartitioned
+
+	// LayoutBabelQueue is the table of BabelQueue's Go store, by default named babelqueue_idempotency. Each library recognizes
+	// the other's records until their expires_at, so a fleet can switch one instance at a time. The table has no consumer
+	// column, so each consumer needs its own. It does not support leases, fingerprints or stored results. For the PHP store's
+	// table, use [Config.Former]. See docs/babelqueue.md.
+	LayoutBabelQueue
+
+	// LayoutDistributed is a [LayoutPlain] table that Citus distributes by message_id. A claim goes to one worker, and the
+	// handler can write to any table of the cluster. It needs schema version 3, and does not support [Config.Former]. See
+	// docs/engines.md.
+	LayoutDistributed
+)
+
+// descriptor treats an invalid value as LayoutPlain.
+func (l Layout) descriptor() *layout.Layout { return cmp.Or(layout.Of(l), layout.Plain) }
+
+func (l Layout) validate() error {
+	if layout.Of(l) == nil {
+		return fmt.Errorf("is %d: it must be one of the Layout constants", l)
+	}
+	return nil
 }
 
 // RetryPolicy limits the retries within one delivery, or within each part of a batch. The handler runs again, in a new

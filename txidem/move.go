@@ -8,59 +8,9 @@ import (
 	"time"
 
 	"github.com/txidem/txidem-go/internal/handlertx"
-	"github.com/txidem/txidem-go/internal/layout"
 	"github.com/txidem/txidem-go/internal/maintenance"
 	"github.com/txidem/txidem-go/internal/sqlgen"
 )
-
-// Layout is the kind of a record table. docs/layouts.md lists the features of each.
-type Layout int
-
-const (
-	// LayoutPlain is a single table. [Guard.Sweep] deletes its expired records.
-	LayoutPlain Layout = iota
-
-	// LayoutPartitioned is partitioned by message time, so that expired records are removed by dropping a partition. Use it
-	// when deleting rows is too expensive. The time is part of the key: every message needs one ([Config.MessageTime]), and two
-	// messages with the same id and different times are distinct. See docs/partitions.md.
-	LayoutPartitioned
-
-	// LayoutBabelQueue is the table of BabelQueue's Go store, by default named babelqueue_idempotency. Each library recognizes
-	// the other's records until their expires_at, so a fleet can switch one instance at a time. The table has no consumer
-	// column, so each consumer needs its own. It does not support leases, fingerprints or stored results. For the PHP store's
-	// table, use [Config.Former]. See docs/babelqueue.md.
-	LayoutBabelQueue
-
-	// LayoutDistributed is a [LayoutPlain] table that Citus distributes by message_id. A claim goes to one worker, and the
-	// handler can write to any table of the cluster. It needs schema version 3, and does not support [Config.Former]. See
-	// docs/engines.md.
-	LayoutDistributed
-)
-
-// descriptor treats an invalid value as LayoutPlain.
-func (l Layout) descriptor() *layout.Layout { return cmp.Or(layout.Of(l), layout.Plain) }
-
-func (l Layout) validate() error {
-	if layout.Of(l) == nil {
-		return fmt.Errorf("is %d: it must be one of the Layout constants", l)
-	}
-	return nil
-}
-
-func (c Config) validateFormer() error {
-	switch l := c.Layout.descriptor(); {
-	case c.Former == "":
-		return nil
-	case l.Replaces == nil:
-		return fmt.Errorf("is not supported by %s", l.Name)
-	case c.Former == c.Table:
-		return errors.New("is the same as Table: give the new table another name")
-	case c.RunTooOld:
-		return errors.New("cannot be combined with RunTooOld: finish the move first")
-	default:
-		return sqlgen.CheckTable(c.Former)
-	}
-}
 
 // MoveOptions configure [Guard.Move]. The zero value moves the whole table.
 type MoveOptions struct {
@@ -121,4 +71,19 @@ func (g *Guard) Move(ctx context.Context, o MoveOptions) (MoveResult, error) {
 		}
 	})
 	return MoveResult(result), err
+}
+
+func (c Config) validateFormer() error {
+	switch l := c.Layout.descriptor(); {
+	case c.Former == "":
+		return nil
+	case l.Replaces == nil:
+		return fmt.Errorf("is not supported by %s", l.Name)
+	case c.Former == c.Table:
+		return errors.New("is the same as Table: give the new table another name")
+	case c.RunTooOld:
+		return errors.New("cannot be combined with RunTooOld: finish the move first")
+	default:
+		return sqlgen.CheckTable(c.Former)
+	}
 }
