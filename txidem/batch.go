@@ -36,7 +36,7 @@ type Result struct {
 // ProcessBatch processes many messages in one transaction. It claims the ids, calls fn with the transaction and the indexes of
 // the new messages, and commits. The results are in the order of ids. A repeated id is a Duplicate of its first occurrence, or
 // shares its error. If their fingerprints, or their times in a partitioned table, differ, it gets [ErrInFlight] instead. An
-// empty id is always new.
+// empty id is always new, unless [Config.RequireID] rejects it.
 //
 // If fn fails, the transaction rolls back and the batch is retried in halves, until the failing messages are isolated and the
 // others are processed. One failing message in n costs about 2·log2(n) more calls of fn; see also [WithSavepoints]. A failure

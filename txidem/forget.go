@@ -17,7 +17,8 @@ import (
 
 // Forget deletes a message's record, so that its next delivery runs again. It first waits for a concurrent delivery, whose
 // uncommitted record a plain DELETE would miss. It returns [ErrInFlight] and deletes nothing if that takes longer than
-// [Config.InFlightWait], or if the message is leased. In the message's own handler, it returns [ErrAlreadyClaimed].
+// [Config.InFlightWait], or if the message is leased. In the message's own transactional handler, it returns
+// [ErrAlreadyClaimed].
 func (g *Guard) Forget(ctx context.Context, id string) error {
 	_, err := g.forget(ctx, id)
 	return err
@@ -125,8 +126,9 @@ type ForgetResult struct {
 	InFlight error // an [*InFlightError] if the message was skipped, otherwise nil
 }
 
-// ForgetEach is [Guard.ForgetMany] with a result for each id. It calls report on the caller's goroutine, after the id's batch
-// has committed. A message in flight is reported there and does not make the call fail.
+// ForgetEach is [Guard.ForgetMany] with a result for each id. It calls report on the caller's goroutine, not necessarily
+// in the order of ids. Except with DryRun, a removal is reported after it has committed. A message in flight is reported
+// there and does not make the call fail.
 func (g *Guard) ForgetEach(ctx context.Context, ids []string, o ForgetOptions, report func(ForgetResult)) error {
 	if err := g.ready(); err != nil {
 		return err

@@ -63,7 +63,7 @@ func WithFingerprintFallback(matches func(result []byte) bool) Option {
 //
 // Every caller, including the first, gets the value that was read back: unexported fields are zero, invalid UTF-8 is U+FFFD,
 // and in an any a struct is a map and a number a float64. If that would round a number, such as an id above 2^53, all
-// those numbers are json.Number instead.
+// those numbers are json.Number instead. With an empty id nothing is encoded, and the caller gets fn's value as it is.
 //
 // fn can use SET LOCAL ROLE. The result is then stored under the role that made the claim, which takes two more round trips,
 // and deferred triggers still see fn's role. A role set inside a database function is detected when the Guard is first denied
@@ -203,7 +203,7 @@ func (r *resultCall[R]) decode(data []byte) (err error) {
 		err = r.opts.codec.Unmarshal(data, &value)
 	}
 	if err != nil {
-		return r.reject(fmt.Sprintf("does not fit into a %s", reflect.TypeFor[R]()), err)
+		return r.reject(fmt.Sprintf("cannot be decoded into %s", reflect.TypeFor[R]()), err)
 	}
 	r.value = value
 	return nil

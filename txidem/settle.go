@@ -120,7 +120,7 @@ func Permanent(err error) error {
 // Unavailable marks a handler's error as an outage of something that every message needs, such as a payment provider.
 // [Settle] sets [Settlement.System] for it, and the broker adapters pause until a retry returns a different result. Do not
 // use it for an error that one message can cause: that message would block the consumer.
-// txidem marks the outages of the connections that it takes itself.
+// txidem already marks outages on its own connections.
 //
 // It returns nil for nil. The error's text and chain are unchanged.
 func Unavailable(err error) error {
@@ -130,12 +130,12 @@ func Unavailable(err error) error {
 	return fault.AsOutage(err)
 }
 
-// Retryable reports whether a redelivery can succeed. It is false for nil and for permanent errors: [ErrInvalidID],
-// [ErrTooOld], [ErrFromFuture], a handler's [ErrMisuse], and anything marked with [Permanent]. Such a message was not processed,
-// so dead-letter it rather than just acking it.
+// Retryable reports whether a redelivery can succeed. It is false for nil and for permanent errors, such as [ErrInvalidID],
+// [ErrTooOld], [ErrFingerprintMismatch], a handler's [ErrMisuse], and anything marked with [Permanent]. Such a message was not
+// processed, so dead-letter it rather than just acking it.
 //
-// It is true for everything else, including the handler's other errors and setup problems such as a missing table or privilege.
-// docs/errors.md has the full table.
+// It is true for the handler's other errors, for outages, and for setup problems such as a missing table or privilege.
+// docs/errors.md classifies every error.
 func Retryable(err error) bool { return fault.Retryable(err) }
 
 // The default delays. The minimum lets a failover make progress, and keeps a failing message from causing a busy loop.

@@ -26,7 +26,7 @@ type Store interface {
 	Forget(ctx context.Context, id string) error
 }
 
-// ClaimTime is how long a claim in a [ClaimingStore] lasts unless it is ended.
+// ClaimTime is how long a claim in a [ClaimingStore] lasts unless it is released or its message is remembered.
 const ClaimTime = 5 * time.Minute
 
 // ClaimingStore is a [Store] that can also exclude concurrent deliveries. With a Guard, prefer [WrapLease], which renews its
@@ -35,7 +35,8 @@ type ClaimingStore interface {
 	Store
 
 	// Claim reserves the message until Remember or Release is called, or [ClaimTime] has passed. It returns false if the
-	// message is in the set, and [ErrInFlight] if it is already reserved. It returns true for an empty id.
+	// message is in the set, and [ErrInFlight] if it is already reserved. It returns true for an empty id, unless the
+	// store requires ids.
 	Claim(ctx context.Context, id string) (bool, error)
 
 	// Release ends this store's claim of the message, if it has one.
@@ -72,7 +73,7 @@ func WrapSeen[M any](
 // WrapClaim is [WrapSeen] for a [ClaimingStore]. It claims the message before h runs, so a concurrent delivery gets
 // [ErrInFlight]. If h fails or panics, it releases the message. With a Guard, prefer [WrapLease].
 //
-// The claim is not renewed. After [ClaimTime], h's context is cancelled with the cause [ErrLeaseLost], and another delivery can
+// The claim is not renewed. After [ClaimTime], h's context is canceled with the cause [ErrLeaseLost], and another delivery can
 // start. The effect is at-least-once: if the process dies or the store is unavailable after the effect, the message runs again
 // once the claim has expired. A store that loses claims can let two deliveries run concurrently.
 func WrapClaim[M any](

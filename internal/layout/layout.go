@@ -1,5 +1,5 @@
-// Package layout describes the kinds of record table. The library, the migrations and the CLI ask a Layout for its properties,
-// and do not test which one it is. To add a layout, add it here, name it with a txidem.Layout constant, and write its SQL.
+// Package layout describes the kinds of record table. The library, the migrations and the CLI select a Layout once, and
+// then only ask for its properties. CONTRIBUTING.md lists the steps to add one.
 package layout
 
 import "slices"

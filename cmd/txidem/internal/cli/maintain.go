@@ -23,7 +23,8 @@ A partitioned table cannot accept a message until its partition exists. The
 command also revokes privileges on partitions that exceed those on the table.
 
 Run it as the table's owner: once after txidem migrate up, and then hourly
-unless a service runs migrations.RunMaintainer. It does not block deliveries.
+unless a service runs migrations.RunMaintainer. It blocks only deliveries of
+expired messages, for at most half a second.
 
 List every consumer in --retention, starting with the first run. Only the first
 run creates past partitions, going back as far as the longest retention. If any
