@@ -32,7 +32,7 @@ const maxConsumerBytes = 255
 // Config configures a [Guard]. Only Consumer is required. See docs/configuration.md.
 type Config struct {
 	// Consumer names the logical consumer, such as "ledger" or "email". Records are keyed by message id and consumer, so all
-	// instances of one consumer process a message once between them. Renaming it makes every message new. It is stored
+	// instances of one consumer together process each message once. Renaming it makes every message new. It is stored
 	// verbatim, and must be 1 to 255 bytes of UTF-8 without NUL. Required.
 	Consumer string
 

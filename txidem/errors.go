@@ -58,7 +58,7 @@ var (
 
 	// ErrFromFuture means that the message's time is more than five minutes ahead of the server's clock, so its record could
 	// expire before the message is too old. It occurs only with a Retention or partitions, and is permanent.
-	ErrFromFuture = Permanent(errors.New("txidem: the time of the message is in the future: correct the producer's clock"))
+	ErrFromFuture = Permanent(errors.New("txidem: the message's time is in the future: correct the producer's clock"))
 
 	// ErrFingerprintMismatch means that a message with the same id and a different fingerprint was processed before; see
 	// [WithFingerprint]. It is permanent: correct the producer.

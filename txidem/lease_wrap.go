@@ -18,7 +18,7 @@ import (
 //
 // The effect is at-least-once. It is repeated if the process dies or loses the database between the effect and the
 // confirmation, so pass [Lease.ID] as an idempotency key, and [Lease.Token] as a fencing token. Neither the renewals nor the
-// confirmation depend on ctx. If the lease expires, h's context is cancelled with the cause [ErrLeaseLost]. If h succeeds
+// confirmation depend on ctx. If the lease expires, h's context is canceled with the cause [ErrLeaseLost]. If h succeeds
 // anyway, the message is confirmed unless another delivery has taken it over. A message without an id runs with a nil *Lease.
 //
 // WrapLease panics if g, id or h is nil, d is out of range, an option does not fit, or the Guard has [LayoutBabelQueue],
@@ -99,7 +99,7 @@ func (k leaseKeeper) completeWithRetries(ctx context.Context) error {
 	if ctx.Err() != nil && !errors.Is(err, ErrLeaseLost) {
 		err = fmt.Errorf("%w: %w", k.m.withKey(ErrLeaseLost), err)
 	}
-	return fmt.Errorf("%w: the handler had succeeded, and a redelivery will run it again", err)
+	return fmt.Errorf("%w: the handler succeeded, but a redelivery will run it again", err)
 }
 
 func (k leaseKeeper) completeWithin(ctx context.Context, timeout time.Duration) (responded bool, err error) {

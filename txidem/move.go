@@ -33,9 +33,9 @@ type MoveResult struct {
 	// Copied is the number of records copied or updated. It omits those of a step whose COMMIT got no response.
 	Copied int64
 
-	// Left is the number of live records that still need the former table: their ids have no time, there is no partition for
-	// it, they are leased or claimed, or an instance without Former keeps adding them. If a move is resumed, the last call
-	// reports all of them.
+	// Left is the number of live records that still need the former table: their ids have no time, no partition covers
+	// their time, they are leased or claimed, or an instance without Former keeps adding them. If a move is resumed, the last
+	// call reports all of them.
 	Left int64
 
 	// Next is the [MoveOptions.From] that resumes an incomplete move. It is 0 after a complete one.

@@ -18,7 +18,7 @@ import (
 )
 
 // errConsumed prevents a loop in which a record is dead-lettered forever.
-var errConsumed = &txidem.ConfigError{Field: "DeadLetter", Problem: "is a topic that is consumed: name another one"}
+var errConsumed = &txidem.ConfigError{Field: "DeadLetter", Problem: "is one of the source topics: use a different one"}
 
 // check rejects a setup that cannot work or that loses dead letters.
 func (c *consumer) check(ctx context.Context, client *kgo.Client) error {

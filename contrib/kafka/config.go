@@ -25,7 +25,7 @@ type Config struct {
 	// Guard's pool. Default 1.
 	Concurrency int
 
-	// BatchSize is the most records in a batch of [ConsumeBatches]. Default 100 ([DefaultBatchSize]); capped at
+	// BatchSize is the maximum size of a batch of [ConsumeBatches]. Default 100 ([DefaultBatchSize]); capped at
 	// [txidem.MaxBatch].
 	BatchSize int
 

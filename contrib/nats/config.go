@@ -30,7 +30,7 @@ type Config struct {
 	Timeout time.Duration
 
 	// GiveUpAfter is the delivery in which a failing message is dead-lettered. The server also counts deliveries that ended in
-	// a crash or were given back at shutdown, so leave a margin. Default: one less than the consumer's MaxDeliver, or never.
+	// a crash or were released at shutdown, so leave a margin. Default: one less than the consumer's MaxDeliver, or never.
 	GiveUpAfter int
 
 	// Logger receives failures, dead letters, pauses and broker errors. Default slog.Default().

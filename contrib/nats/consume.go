@@ -32,7 +32,7 @@ func JSON[M any](handle func(context.Context, M) error) Handler {
 // Consume processes the consumer's messages until ctx ends. It first checks cfg, the consumer and the dead-letter stream, and
 // returns an error that says what to change.
 //
-// When ctx ends it stops fetching, waits for running handlers, gives back the other messages and returns nil. Killing the
+// When ctx ends it stops fetching, waits for running handlers, releases the other messages and returns nil. Killing the
 // process instead is safe. It returns an error if the consumer is deleted or changed to unsafe settings, if the server denies
 // fetching or acking, or if the connection is closed.
 //

@@ -51,7 +51,7 @@ func (c Config) validate(queue string) error {
 	case c.DeadLetter == "":
 		return &txidem.ConfigError{Field: "DeadLetter", Problem: "is empty: name a queue, such as charges.dead"}
 	case c.DeadLetter == queue:
-		return &txidem.ConfigError{Field: "DeadLetter", Problem: "is the queue that is consumed: name another one"}
+		return &txidem.ConfigError{Field: "DeadLetter", Problem: "is the source queue: use a different one"}
 	case isDelayQueue(queue, c.DeadLetter):
 		return &txidem.ConfigError{Field: "DeadLetter", Problem: "is a delay queue: name another one"}
 	case max(c.Backoff.Initial, c.Backoff.Max) > maxDelay:

@@ -20,7 +20,7 @@ const packageName = "rabbitmqtx"
 // It calls dial for two connections, one to consume and one to publish, and again whenever one breaks. After the start it
 // returns an error only if the account may not read the queue, or the queue is deleted and not re-created within five seconds.
 //
-// When ctx ends, Consume stops fetching, waits for the running handlers, gives held messages back and returns nil. Any number
+// When ctx ends, Consume stops fetching, waits for the running handlers, releases held messages and returns nil. Any number
 // of calls, in one process or many, may share a queue. It panics when dial or handle is nil.
 func Consume(
 	ctx context.Context, dial func() (*amqp.Connection, error), queue string, handle Handler, cfg *Config,

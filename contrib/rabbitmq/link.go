@@ -19,7 +19,7 @@ type link struct {
 }
 
 // errRecovery: after the client's automatic recovery, a late ack applies to another message, which would be lost.
-var errRecovery = errors.New("its Config has a Recovery, which can lose messages: leave it out; Consume reconnects by itself")
+var errRecovery = errors.New("amqp.Config.Recovery is set, which can lose messages: set it to nil; Consume reconnects by itself")
 
 func (l *link) connect() (*connection, error) {
 	l.dialing.Lock()

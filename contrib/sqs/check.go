@@ -102,7 +102,7 @@ func checkDestination(source, dead settings) error {
 	}
 	switch {
 	case dead.arn == source.arn:
-		return fmt.Errorf("sqstx: the dead-letter queue %s is the one that is consumed: name another one", dead.arn)
+		return fmt.Errorf("sqstx: the dead-letter queue %s is the source queue: use a different one", dead.arn)
 	case dead.maxSize > 0 && dead.maxSize < source.maxSize:
 		return fmt.Errorf("sqstx: the dead-letter queue %s has MaximumMessageSize %d, and would reject messages that the source "+
 			"accepts: set %d or more", dead.arn, dead.maxSize, source.maxSize)

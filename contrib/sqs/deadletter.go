@@ -47,7 +47,7 @@ func (m *message) send(ctx context.Context, reason string) error {
 		if kept == 0 || len(letter.MessageAttributes) <= maxAttributes {
 			_, err := m.client.SendMessage(ctx, letter)
 			if err == nil && kept < len(added) {
-				m.policy.Log(ctx, slog.LevelWarn, "some attributes exceed the limits of the dead letter",
+				m.policy.Log(ctx, slog.LevelWarn, "dead letter attributes omitted because of SQS limits",
 					m.idAttr(), slog.Any("omitted", added[kept:]))
 			}
 			if kept == 0 || !isInvalidParameter(err) {

@@ -189,7 +189,7 @@ func TestRefuse(t *testing.T) {
 		_, err := conn.Exec(t.Context(), `INSERT INTO notes VALUES ('x')`, mode)
 		var pgErr *pgconn.PgError
 		require.ErrorAs(t, err, &pgErr)
-		require.Contains(t, pgErr.Message, "the statement was refused by the test")
+		require.Contains(t, pgErr.Message, "the statement was rejected by the test")
 		require.NoError(t, note(t.Context(), conn))
 	}
 	require.NoError(t, conn.Close(t.Context()))

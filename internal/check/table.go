@@ -93,7 +93,7 @@ func (c *checker) privileges(has privileges) {
 			missing = append(missing, p.name)
 		}
 	}
-	c.reportIf(len(missing) > 0, "privileges", "on %s the role lacks %s: deliveries can fail until you grant that",
+	c.reportIf(len(missing) > 0, "privileges", "on %s the role lacks %s: deliveries can fail until that is granted",
 		c.table, strings.Join(missing, ", "))
 }
 

@@ -75,7 +75,7 @@ func (c *Consumer) contain(f func()) error {
 			case returned:
 				done <- nil
 			case value == nil:
-				done <- fmt.Errorf("%s: the handler has ended its goroutine", c.Package)
+				done <- fmt.Errorf("%s: the handler called runtime.Goexit", c.Package)
 			default:
 				done <- fmt.Errorf("%s: the handler panicked: %v\n%s", c.Package, value, debug.Stack())
 			}

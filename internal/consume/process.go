@@ -14,7 +14,7 @@ var (
 	ErrKeep = errors.New("keep the message")
 
 	// ErrLost is wrapped by any method of Message but Handle when the broker has taken the message back.
-	ErrLost = errors.New("the broker has taken the message back")
+	ErrLost = errors.New("the broker has reclaimed the message")
 )
 
 // Message is a message at its broker. Process logs the errors of its methods.
@@ -108,7 +108,7 @@ func (j *job) giveBack(ctx context.Context) {
 			return
 		}
 	}
-	j.send(ctx, "message not given back", func(ctx context.Context) error { return j.message.GiveBack(ctx, j.verdict) })
+	j.send(ctx, "message not released to the broker", func(ctx context.Context) error { return j.message.GiveBack(ctx, j.verdict) })
 }
 
 // step makes an attempt, unless a dead letter is pending, and settles it. It reports whether the job is done.

@@ -16,7 +16,7 @@ var (
 	ErrCommitUnknown = AsSystem(errors.New("txidem: outcome of COMMIT is unknown"))
 	ErrNotReplicated = AsOutage(fmt.Errorf("%w: no synchronous standby has confirmed the record", ErrCommitUnknown))
 	ErrNoTable       = AsOutage(errors.New("txidem: record table does not exist"))
-	ErrNoPartition   = AsSystem(errors.New("txidem: there is no partition for the time of the message"))
+	ErrNoPartition   = AsSystem(errors.New("txidem: there is no partition for the message's time"))
 )
 
 var (

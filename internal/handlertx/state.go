@@ -116,15 +116,15 @@ func (s *state) refuse(sql string) error {
 		return fmt.Errorf("%w: its handler has returned", pgx.ErrTxClosed)
 	}
 	if s.busy {
-		return s.blame(fmt.Errorf("%w: a statement was begun before the result of another was closed, "+
-			"or by another goroutine", ErrTxBusy))
+		return s.blame(fmt.Errorf("%w: a statement was sent while the result of another was still open, "+
+			"or from another goroutine", ErrTxBusy))
 	}
 	if err := s.blameEnd(); err != nil {
 		return err
 	}
 	if control := sqltext.Control(sql); control != "" {
-		return s.blame(fmt.Errorf("%w: %s is not allowed: return nil to commit, an error to roll back, use tx.Begin for a savepoint",
-			ErrTxControl, control))
+		return s.blame(fmt.Errorf("%w: %s is not allowed: return nil to commit or an error to roll back; "+
+			"use tx.Begin for a savepoint", ErrTxControl, control))
 	}
 	return nil
 }
@@ -133,7 +133,7 @@ func (s *state) refuse(sql string) error {
 func (s *state) refuseEnd(method string, first *error) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	err := fmt.Errorf("%w: %s is not allowed: return nil to commit, an error to roll back", ErrTxControl, method)
+	err := fmt.Errorf("%w: %s is not allowed: return nil to commit or an error to roll back", ErrTxControl, method)
 	*first = cmp.Or(*first, err)
 	return err
 }

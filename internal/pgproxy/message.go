@@ -102,7 +102,7 @@ func readRest(r io.Reader, header, length []byte) ([]byte, error) {
 	n := int64(binary.BigEndian.Uint32(length))
 	rest := n - int64(len(length))
 	if rest < 0 || n > maxLength {
-		return nil, fmt.Errorf("pgproxy: a message of length %d", n)
+		return nil, fmt.Errorf("pgproxy: invalid message length %d", n)
 	}
 	raw := make([]byte, int64(len(header))+rest)
 	copy(raw, header)
@@ -114,9 +114,9 @@ func readRest(r io.Reader, header, length []byte) ([]byte, error) {
 func refused(raw []byte) []byte {
 	switch raw[0] {
 	case query:
-		return message(query, "SELECT 'the statement was refused by the test'::int\x00")
+		return message(query, "SELECT 'the statement was rejected by the test'::int\x00")
 	case execute: // of a portal that is not there; the number after its name is that of rows, and 0 means all
-		return message(execute, "the statement was refused by the test\x00\x00\x00\x00\x00")
+		return message(execute, "the statement was rejected by the test\x00\x00\x00\x00\x00")
 	default:
 		return raw
 	}

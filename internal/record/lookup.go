@@ -75,7 +75,7 @@ func (all ByID) Scanner() func(dbconn.Row) error {
 }
 
 // lookups chooses the lookup for a message.
-func (t *Table) lookups(m *Message) *sqlgen.Looks {
+func (t *Table) lookups(m *Message) *sqlgen.Lookups {
 	switch all := t.Statements(m); {
 	case !m.Timed():
 		return &all.Look

@@ -12,7 +12,7 @@ import (
 	"github.com/txidem/txidem-go/internal/sqlgen"
 )
 
-var errWaitCancelled = notReplicated(errors.New("the wait was cancelled on the server"))
+var errWaitCancelled = notReplicated(errors.New("the wait was canceled on the server"))
 
 // barrier runs one barrier. The error is ErrNotReplicated if the barrier waited without success; any other error means that
 // it could not wait.

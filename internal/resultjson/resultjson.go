@@ -24,7 +24,7 @@ func Encode[R any](result R, maxBytes int) (data []byte, read R, err error) {
 	case len(original) > maxBytes:
 		return original, read, nil // the caller rejects it
 	case string(original) == "{}" && allHidden(result):
-		return nil, read, fmt.Errorf("no field of a %T is exported", result)
+		return nil, read, fmt.Errorf("%T has no exported fields", result)
 	}
 	data, err = comparison{nullIsMissing: true}.decode(original, &read)
 	return data, read, err

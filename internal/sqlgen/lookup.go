@@ -2,13 +2,13 @@ package sqlgen
 
 import "strings"
 
-// Looks holds the forms of a lookup. Each returns a row per record, with these columns:
+// Lookups holds the forms of a lookup. Each returns a row per record, with these columns:
 //
 //   - its state, a Record constant;
 //   - if it has expired, its processed_at or the end of its lease in microseconds since 1970, otherwise NULL;
 //   - the state of the message's time, a Time constant;
 //   - whether its fingerprint differs from the message's.
-type Looks struct {
+type Lookups struct {
 	// One reads one record. Parameters: message id, consumer.
 	One string
 
@@ -37,11 +37,11 @@ const (
 	TimeUnchecked         // added to the Horizons that must be read to decide
 )
 
-func (t Table) lookups(o options) Looks {
+func (t Table) lookups(o options) Lookups {
 	quick, many := o, o
 	quick.Quick = t.Former == "" // with a former table, the claim of a duplicate can write
 	many.many = true
-	return Looks{One: t.render("lookup one", o), Quick: t.render("lookup one", quick), Many: t.render("lookup many", many)}
+	return Lookups{One: t.render("lookup one", o), Quick: t.render("lookup one", quick), Many: t.render("lookup many", many)}
 }
 
 // IsLook reports whether text contains a lookup. It is for code that inspects the wire.

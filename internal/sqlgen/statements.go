@@ -71,13 +71,13 @@ type Statements struct {
 	Clear string
 
 	// Look reads records.
-	Look Looks
+	Look Lookups
 
 	// LookTimed is Look with the message's time as one more parameter. It also returns a row for a message without a record.
-	LookTimed Looks
+	LookTimed Lookups
 
 	// LookSwept is LookTimed that also compares the time with the horizon.
-	LookSwept Looks
+	LookSwept Lookups
 
 	// Mark marks the transaction of a message without an id. Parameter: idle_in_transaction_session_timeout.
 	Mark string

@@ -16,7 +16,7 @@ func CheckTimeout(d time.Duration) error {
 		return fmt.Errorf("is %s: it must be positive", d)
 	}
 	if d > MaxTimeout {
-		return fmt.Errorf("is %s: PostgreSQL takes at most %s", d, MaxTimeout)
+		return fmt.Errorf("is %s: PostgreSQL allows at most %s", d, MaxTimeout)
 	}
 	return nil
 }

@@ -19,7 +19,7 @@ type options struct {
 	Timed         bool   // compare the message's time with the clock
 	Marks         bool   // claims: mark the transaction
 	Pipeline      bool   // claims: fail if no record is inserted
-	Quick         bool   // lookups: see Looks.Quick
+	Quick         bool   // lookups: see Lookups.Quick
 	EvenIfExpired bool   // leases: see Leases.Revive
 	SkipLocked    bool   // sweeps: see Sweep.DeleteFree
 	Condition     string // sweeps: which records to delete, in SQL

@@ -39,9 +39,10 @@ finding prevents the remaining checks from running. Finding names are stable:
   pooler   pool_mode, exec_mode, pgbouncer_query_timeout,
            pgbouncer_transaction_timeout, pgbouncer_idle_transaction_timeout
 
-With --watch, the command runs until it is interrupted. It marks new findings
-"came" and resolved findings "went". If the checks cannot run, for example
-during an outage, it reports a finding named "look".`
+With --watch, the command runs until it is interrupted. It prints findings when
+they are new and when they are resolved; with --json, "change" is then "came"
+or "went". If the checks cannot run, for example during an outage, it reports a
+finding named "look".`
 
 // examination is the command's flags.
 type examination struct {

@@ -87,7 +87,7 @@ func TestHoldLimitWithoutPermission(t *testing.T) {
 	q.publish("{}")
 	o := newOutage()
 	stop := q.consume(o.handle, rabbitmqtx.Config{GiveUpAfter: 1, Timeout: time.Second})
-	await.Until(t, "two hold limits", func() bool { return strings.Count(q.log.String(), "not given back") >= 2 })
+	await.Until(t, "two hold limits", func() bool { return strings.Count(q.log.String(), "not released to the broker") >= 2 })
 	o.ended.Store(true)
 	await.Receive(t, "the message", o.bodies)
 	require.NoError(t, stop())

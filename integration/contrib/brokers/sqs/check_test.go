@@ -20,7 +20,7 @@ func TestSettingsAreChecked(t *testing.T) {
 		require.NotContains(t, err.Error(), "\n")
 	}
 	consume("no redrive policy: give it one, or name a queue in Config.DeadLetter", q.url, nil)
-	consume("is the one that is consumed", q.url, &sqstx.Config{DeadLetter: q.url})
+	consume("is the source queue", q.url, &sqstx.Config{DeadLetter: q.url})
 	consume("read the settings of the DeadLetter queue", q.url, &sqstx.Config{DeadLetter: q.url + "-away"})
 	consume("read the settings of queue", q.url+"-away", nil)
 	consume("Concurrency", q.url, &sqstx.Config{Concurrency: -1})
