@@ -13,14 +13,6 @@ import (
 	"github.com/txidem/txidem-go/internal/layout"
 )
 
-// isKey tests whether the index i is the key: unique, on exactly the columns $3, in any order and in their own collations.
-// INCLUDE columns do not count.
-const isKey = `(i.indisunique AND i.indimmediate AND i.indpred IS NULL AND i.indnkeyatts = cardinality($3::text[])
-  AND (SELECT array_agg(a.attname::text ORDER BY a.attname::text COLLATE "C")
-       FROM unnest((i.indkey::int2[])[0:i.indnkeyatts - 1], (i.indcollation::oid[])[0:i.indnkeyatts - 1]) AS k (num, coll)
-       JOIN pg_catalog.pg_attribute AS a ON a.attrelid = i.indrelid AND a.attnum = k.num AND a.attcollation = k.coll
-      ) = (SELECT array_agg(name ORDER BY name COLLATE "C") FROM unnest($3::text[]) AS name))`
-
 // tableQuery returns no row if the table does not exist.
 const tableQuery = `SELECT c.relkind IN ('r', 'p'),
   NOT EXISTS (SELECT FROM pg_catalog.pg_class AS part
@@ -58,8 +50,11 @@ func (c *checker) definition(ctx context.Context) error {
 		"every message could run again: make it a logged table", t)
 	c.reportIf(rowSecurity, "row_security", "row security applies to this role on %s: a message whose record is hidden "+
 		"runs again, or fails on every delivery: disable it for this table", t)
-	c.reportIf(!hasKey, "key", "%s has no valid unique index on exactly (%s) in their own collations, so claims fail: "+
-		"correct Config.Layout, or create the index", t, strings.Join(t.Layout.Key, ", "))
+	if !hasKey {
+		if err := c.missingKey(ctx); err != nil {
+			return err
+		}
+	}
 	c.privileges(has)
 	if !has.usage {
 		return nil
@@ -130,7 +125,7 @@ var hazardEffects = map[string]string{
 
 func (c *checker) hazards(ctx context.Context) error {
 	const insertOrDelete = 4 | 8
-	args := []any{c.table.Schema, c.table.Name, c.table.Layout.Key, insertOrDelete}
+	args := []any{c.table.Schema, c.table.Name, c.key, insertOrDelete}
 	return c.Each(ctx, hazardQuery, args, func(row dbconn.Row) error {
 		var kind, name, schema, table, drop string
 		err := row.Scan(&kind, &name, &schema, &table, &drop)
