@@ -8,6 +8,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/txidem/txidem-go/internal/pgerr"
+	"github.com/txidem/txidem-go/internal/sqlgen"
 )
 
 // ConfigError reports an invalid field of [Config] or [MaintainOptions], or an invalid argument. Nothing was sent to the
@@ -106,8 +107,9 @@ func (c Config) hint(err error) string {
 		return fmt.Sprintf(": table %q exists in schema %q and was not created by this package: "+
 			"migrate it with the tool that created it, or use a different Table", c.Table, c.Schema)
 	case insufficientRight:
-		return fmt.Sprintf(": the role needs USAGE and CREATE on schema %q, and must own table %q to change it; "+
-			"reading the schema version needs SELECT on the version table", c.Schema, c.Table)
+		return fmt.Sprintf(": reading the schema version needs USAGE on the schema and SELECT on table %q; for anything else "+
+			"the role needs USAGE and CREATE on schema %q, and must own table %q to change it",
+			sqlgen.VersionTable(c.Table), c.Schema, c.Table)
 	case notSupported:
 		return ": if the server is a standby, connect to the primary"
 	default:

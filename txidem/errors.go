@@ -23,7 +23,8 @@ var (
 	ErrInFlight = fault.ErrInFlight
 
 	// ErrCommitUnknown means that the connection broke during COMMIT and the outcome could not be determined. Retry the
-	// message: if it was committed, the redelivery is a Duplicate. A message without an id runs again.
+	// message: if it was committed, the redelivery is a Duplicate. A message without an id runs again. The chain
+	// includes the reason why the outcome could not be determined, which can be [ErrInFlight].
 	ErrCommitUnknown = fault.ErrCommitUnknown
 
 	// ErrNotReplicated means that the record may be committed on the primary, but no synchronous standby has confirmed it, so
@@ -114,7 +115,8 @@ type InFlightError struct {
 }
 
 func (e *InFlightError) Error() string {
-	return fmt.Sprintf("%v: id %q, consumer %q: %s: retry it later", ErrInFlight, msgid.Truncate(e.ID), e.Consumer, e.Cause)
+	return fmt.Sprintf("%v: id %q, consumer %q: %s: retry it later, or see docs/errors.md#errinflight if this persists",
+		ErrInFlight, msgid.Truncate(e.ID), e.Consumer, e.Cause)
 }
 
 // Is makes errors.Is(err, ErrInFlight) true.

@@ -78,3 +78,8 @@ func checkID(id string, required bool) (guarded bool, err error) {
 func (m *message) withKey(err error) error {
 	return fmt.Errorf("%w: id %q, consumer %q", err, msgid.Truncate(m.ID), m.g.cfg.Consumer)
 }
+
+// withTime is withKey for an error about the message's time.
+func (m *message) withTime(err error) error {
+	return fmt.Errorf("%w, message time %s", m.withKey(err), m.Time.Format(time.RFC3339))
+}

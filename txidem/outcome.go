@@ -138,11 +138,11 @@ func (m *message) checkAge(found record.Record) error {
 	case m.AnyAge, m.Replayed:
 		return nil
 	case found.Clock == sqlgen.TimeFromFuture:
-		return m.withKey(ErrFromFuture)
+		return m.withTime(ErrFromFuture)
 	case found.Clock == sqlgen.TimeTooOld && !m.g.cfg.RunTooOld:
-		return m.withKey(ErrTooOld)
+		return m.withTime(ErrTooOld)
 	case found.Clock == sqlgen.TimeSwept && !m.g.cfg.RunTooOld:
-		return m.withKey(errSwept)
+		return m.withTime(errSwept)
 	default:
 		m.AnyAge = found.Clock == sqlgen.TimeTooOld || found.Clock == sqlgen.TimeSwept
 		return nil

@@ -19,11 +19,12 @@ import (
 
 // RetentionFloor is the minimum for [Config.Retention]. A record is needed for as long as its message can be redelivered.
 type RetentionFloor struct {
-	// Redelivery is how long after processing a duplicate can arrive while consumers are running. Add the queue's retention,
-	// the time to redrive a dead letter, and the time in which a producer can resend.
+	// Redelivery is how long after processing a duplicate can arrive while consumers are running. Add how long the broker keeps
+	// a message, how long it can wait in a dead-letter queue, its second stay in the queue after a redrive, and how long a
+	// producer can resend it. See docs/retention.md#choosing-a-retention.
 	Redelivery time.Duration
 
-	// LongestOutage is how long the consumers can be down, or the queue paused, without that time counting towards Redelivery.
+	// LongestOutage is the longest time that the consumers could be down or the queue paused. It is added to Redelivery.
 	LongestOutage time.Duration
 }
 

@@ -26,6 +26,7 @@ func TestUUIDSpellingsHaveATime(t *testing.T) {
 	for _, id := range uuidSpellings(time.UnixMilli(0x0193b0a27e1c)) {
 		_, err := w.Guard.Process(t.Context(), id, w.OK)
 		require.ErrorIs(t, err, txidem.ErrTooOld, id)
+		require.ErrorContains(t, err, "message time 2024-12-10T12:54:19Z", id)
 	}
 	hashes := []string{"d41d8cd98f0072049980998ecf8427e1", "001d8cd98f0072049980998ecf8427e1"} // with a UUIDv7's version and variant
 	for _, id := range append(uuidSpellings(time.Now()), hashes...) {

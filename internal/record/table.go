@@ -109,8 +109,9 @@ func (t *Table) Explain(ctx context.Context, operation string, err error) error 
 	case state == pgerr.CheckViolation && t.Layout.Expiry == layout.ByPartition:
 		return t.noPartition(ctx, err)
 	case state == pgerr.InsufficientRight:
-		return fmt.Errorf("txidem: %s: %w: on %s Process needs SELECT and INSERT; a Retention, Forget, Replay, "+
-			"WithSavepoints and leases also need DELETE; the sweeper, leases and results need UPDATE (docs/schema.md#privileges)", operation, err, t)
+		return fmt.Errorf("txidem: %s: %w: Process needs USAGE on the schema, and SELECT and INSERT on %s; a Retention, "+
+			"Forget, Replay, WithSavepoints and leases also need DELETE; the sweeper, leases and results need UPDATE "+
+			"(docs/schema.md#privileges)", operation, err, t)
 	default:
 		return fault.Wrap(ctx, operation, err)
 	}

@@ -29,7 +29,9 @@ func TestSeen(t *testing.T) {
 	assert.Contains(t, v["record"], "processed_at")
 	assert.Equal(t, "not seen", cli.object(t, 1, "seen", "--consumer", "ledger", "other")["verdict"])
 	assert.Equal(t, "seen", cli.object(t, 0, "seen", "--consumer", "ledger", "old")["verdict"])
-	assert.Equal(t, "not seen", cli.object(t, 1, "seen", "--consumer", "ledger", "--retention", "ledger=30d", "old")["verdict"])
+	expired := cli.object(t, 1, "seen", "--consumer", "ledger", "--retention", "ledger=30d", "old")
+	assert.Equal(t, "not seen", expired["verdict"])
+	assert.Contains(t, expired["meaning"], "has a record, but it has expired")
 }
 
 func TestReplayCheck(t *testing.T) {

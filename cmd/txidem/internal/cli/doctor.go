@@ -39,6 +39,8 @@ finding prevents the remaining checks from running. Finding names are stable:
   pooler   pool_mode, exec_mode, pgbouncer_query_timeout,
            pgbouncer_transaction_timeout, pgbouncer_idle_transaction_timeout
 
+A table lock is reported only while a delivery is waiting for it.
+
 With --watch, the command runs until it is interrupted. It prints findings when
 they are new and when they are resolved; with --json, "change" is then "came"
 or "went". If the checks cannot run, for example during an outage, it reports a

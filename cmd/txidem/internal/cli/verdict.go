@@ -25,8 +25,11 @@ func (v *verdict) recorded(ctx context.Context, pool *pgxpool.Pool, c *txidem.Co
 	if v.Record, err = recordOf(ctx, pool, c, v.ID); err != nil {
 		return err
 	}
-	if other := otherTime(c, v.ID, v.Record); other != "" && v.isNew() {
+	switch other := otherTime(c, v.ID, v.Record); {
+	case other != "" && v.isNew():
 		v.Meaning += "; however, this id has a record with the message time " + other + " (pass it with --made to check that message)"
+	case v.Record != nil && v.Verdict == notSeen:
+		v.Meaning = "the message has a record, but it has expired or is a lease; if it has a processed_at, the message was processed"
 	}
 	return nil
 }
