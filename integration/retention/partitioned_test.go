@@ -132,7 +132,7 @@ func TestCheckOfPartitions(t *testing.T) {
 	w := fixture.New(t, fixture.PartitionedTable, fixture.PartitionedGuard(time.Now()))
 	require.NoError(t, w.Guard.Check(t.Context()))
 	plain := fixture.NewGuard(t, w.Pool, &txidem.Config{Consumer: fixture.Consumer})
-	fixture.RequireFound(t, plain.Check(t.Context()), []string{"correct Config.Layout", "which enforces uniqueness on something other"})
+	fixture.RequireFound(t, plain.Check(t.Context()), []string{"set Config.Layout to LayoutPartitioned"})
 	w.Exec(`DROP TABLE txidem_messages`)
 	w.Exec(`CREATE TABLE txidem_messages (message_id text COLLATE "C", consumer text COLLATE "C", message_time timestamptz,
 		processed_at timestamptz, PRIMARY KEY (message_id, consumer, message_time)) PARTITION BY RANGE (message_time)`)
