@@ -29,18 +29,18 @@ func TestSettingsAreChecked(t *testing.T) {
 		queue string
 		cfg   rabbitmqtx.Config
 	}{
-		"DeadLetter is empty":         {cfg: rabbitmqtx.Config{}},
-		"DeadLetter is the queue":     {cfg: rabbitmqtx.Config{DeadLetter: q.name}},
-		"DeadLetter is a delay queue": {cfg: rabbitmqtx.Config{DeadLetter: q.name + ".txidem.60s"}},
-		"at most 24 hours":            {cfg: rabbitmqtx.Config{DeadLetter: q.dead(), Backoff: txidem.Backoff{Max: 25 * time.Hour}}},
-		"Concurrency":                 {cfg: rabbitmqtx.Config{DeadLetter: q.dead(), Concurrency: -1}},
-		"Timeout":                     {cfg: rabbitmqtx.Config{DeadLetter: q.dead(), Timeout: -1}},
-		"GiveUpAfter":                 {cfg: rabbitmqtx.Config{DeadLetter: q.dead(), GiveUpAfter: -1}},
-		`queue "nowhere" exists`:      {cfg: rabbitmqtx.Config{DeadLetter: "nowhere"}},
-		`queue "missing" exists`:      {queue: "missing", cfg: rabbitmqtx.Config{DeadLetter: q.dead()}},
-		"taken.txidem.5s":             {queue: q.name + ".taken", cfg: rabbitmqtx.Config{DeadLetter: q.dead()}},
-		"leave it out":                {dial: recovering, cfg: rabbitmqtx.Config{DeadLetter: q.dead()}},
-		"connect to the broker":       {dial: closed, cfg: rabbitmqtx.Config{DeadLetter: q.dead()}},
+		"DeadLetter is empty":            {cfg: rabbitmqtx.Config{}},
+		"DeadLetter is the source queue": {cfg: rabbitmqtx.Config{DeadLetter: q.name}},
+		"DeadLetter is a delay queue":    {cfg: rabbitmqtx.Config{DeadLetter: q.name + ".txidem.60s"}},
+		"at most 24 hours":               {cfg: rabbitmqtx.Config{DeadLetter: q.dead(), Backoff: txidem.Backoff{Max: 25 * time.Hour}}},
+		"Concurrency":                    {cfg: rabbitmqtx.Config{DeadLetter: q.dead(), Concurrency: -1}},
+		"Timeout":                        {cfg: rabbitmqtx.Config{DeadLetter: q.dead(), Timeout: -1}},
+		"GiveUpAfter":                    {cfg: rabbitmqtx.Config{DeadLetter: q.dead(), GiveUpAfter: -1}},
+		`queue "nowhere" exists`:         {cfg: rabbitmqtx.Config{DeadLetter: "nowhere"}},
+		`queue "missing" exists`:         {queue: "missing", cfg: rabbitmqtx.Config{DeadLetter: q.dead()}},
+		"taken.txidem.5s":                {queue: q.name + ".taken", cfg: rabbitmqtx.Config{DeadLetter: q.dead()}},
+		"Recovery is set":                {dial: recovering, cfg: rabbitmqtx.Config{DeadLetter: q.dead()}},
+		"connect to the broker":          {dial: closed, cfg: rabbitmqtx.Config{DeadLetter: q.dead()}},
 	} {
 		if c.dial == nil {
 			c.dial = q.server.Dial

@@ -26,7 +26,7 @@ func reasons(t *testing.T, b Broker) {
 	require.ElementsMatch(t, ids(1, 4), w.deadIDs())
 	for _, letter := range w.DeadLetters() {
 		require.LessOrEqual(t, len(letter.Reason), 1000)
-		require.Regexp(t, "declined|goroutine", letter.Reason)
+		require.Regexp(t, "declined|called runtime.Goexit", letter.Reason)
 		require.True(t, utf8.ValidString(letter.Reason), "the reason is UTF-8")
 		require.False(t, strings.ContainsFunc(letter.Reason, unicode.IsControl), "the reason has control characters")
 	}
