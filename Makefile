@@ -146,7 +146,7 @@ bench/size: ## a claim in tables of 0, 1 M and 10 M records; writes bench/size.j
 bench/retention: ## deliveries while 5 M expired records are removed; writes bench/retention.json (20 minutes, 5 GB of disk)
 	cd integration && go run ./bench -retention 10000000 -json bench/retention.json $(ARGS)
 
-bench/peers: ## compare with other libraries; writes integration/contrib/peers/result.json (2 minutes)
+bench/peers: ## compare with other libraries; writes integration/contrib/peers/result.json (1 minute)
 	cd integration/contrib/peers && go run . -json result.json $(ARGS)
 
 bench/otel: ## what traces and metrics add to a delivery; printed only
