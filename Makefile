@@ -140,7 +140,7 @@ bench/docs: ## update the tables in README.md and docs/ from the benchmarks' JSO
 bench/forget: ## txidem forget of 1 M ids against one DELETE; printed only
 	go test -run '^$$' -bench Forget -benchtime 3x -timeout 30m ./integration/contrib/cli
 
-bench/size: ## a claim in tables of 0, 1 M and 10 M records; writes bench/size.json (a quarter of an hour, 10 GB of disk)
+bench/size: ## a claim in tables of 0, 1 M and 10 M records; writes bench/size.json (5 minutes, 10 GB of disk)
 	cd integration && go run ./bench -size -json bench/size.json $(ARGS)
 
 bench/retention: ## deliveries while 5 M expired records are removed; writes bench/retention.json (20 minutes, 5 GB of disk)
