@@ -32,6 +32,7 @@ func TestCheckOfTheWrongLayout(t *testing.T) {
 				g := fixture.NewGuard(t, w.Pool, &txidem.Config{Consumer: fixture.Consumer, Table: table.Table, Layout: configured})
 				err := g.Check(t.Context())
 				require.NotRegexp(t, dropIt, err)
+				require.NotRegexp(t, "txidem maintain", err)
 				require.ErrorContains(t, err, "set Config.Layout to "+layout.Of(actual).Name)
 				var first *txidem.CheckError
 				require.ErrorAs(t, err, &first)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/txidem/txidem-go/internal/dbconn"
 	"github.com/txidem/txidem-go/internal/fault"
+	"github.com/txidem/txidem-go/internal/layout"
 	"github.com/txidem/txidem-go/internal/record"
 )
 
@@ -33,8 +34,8 @@ func Stops(name string) bool { return name == "table" || name == "server_version
 type checker struct {
 	dbconn.Querier
 	table     *record.Table
-	readWrite bool     // deliveries begin their transactions READ WRITE
-	key       []string // the columns of the unique index that must stay; see missingKey
+	readWrite bool           // deliveries begin their transactions READ WRITE
+	actual    *layout.Layout // the configured layout, unless missingKey finds another
 	findings  []Finding
 	stopped   bool // the remaining checks would be meaningless
 }
@@ -43,7 +44,7 @@ type checker struct {
 func Run(ctx context.Context, t *record.Table, txOptions pgx.TxOptions) ([]Finding, error) {
 	c := checker{table: t, readWrite: txOptions.AccessMode == pgx.ReadWrite}
 	err := t.Pool.Do(ctx, func(s dbconn.Session) error {
-		c.key, c.findings, c.stopped = t.Layout.Key, nil, false
+		c.actual, c.findings, c.stopped = t.Layout, nil, false
 		if err := s.Read(ctx, func(q dbconn.Querier) error { return c.run(ctx, q) }); err != nil {
 			return fault.Wrap(ctx, "check", err)
 		}

@@ -32,7 +32,7 @@ func (c *checker) missingKey(ctx context.Context) error {
 			return err
 		}
 		if matches {
-			c.key, remedy = other.Key, "set Config.Layout to "+other.Name+", whose key and columns it has, or correct Schema and Table"
+			c.actual, remedy = other, "set Config.Layout to "+other.Name+", whose key and columns it has, or correct Schema and Table"
 			break
 		}
 	}

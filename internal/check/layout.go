@@ -24,7 +24,7 @@ FROM (` + sqlgen.PartitionEdges + `
 
 func (c *checker) partitions(ctx context.Context) error {
 	t := c.table
-	if t.Layout.Expiry != layout.ByPartition {
+	if t.Layout.Expiry != layout.ByPartition || c.actual != t.Layout {
 		return nil
 	}
 	if err := c.Run(ctx, sqlgen.PlainDates); err != nil {

@@ -63,8 +63,8 @@ func (c *checker) definition(ctx context.Context) error {
 }
 
 func (c *checker) missingTable(ctx context.Context) error {
-	problem := fmt.Sprintf("%s does not exist: apply the migrations to schema %q, or correct Schema and Table",
-		c.table, c.table.Schema)
+	problem := fmt.Sprintf("%s does not exist: apply the migrations to schema %q with the same table name and layout, "+
+		"or correct Schema, Table and Layout", c.table, c.table.Schema)
 	advice, err := c.phpAdvice(ctx, layout.DefaultPHPTable)
 	if advice != "" {
 		problem += "; " + advice
@@ -125,7 +125,7 @@ var hazardEffects = map[string]string{
 
 func (c *checker) hazards(ctx context.Context) error {
 	const insertOrDelete = 4 | 8
-	args := []any{c.table.Schema, c.table.Name, c.key, insertOrDelete}
+	args := []any{c.table.Schema, c.table.Name, c.actual.Key, insertOrDelete}
 	return c.Each(ctx, hazardQuery, args, func(row dbconn.Row) error {
 		var kind, name, schema, table, drop string
 		err := row.Scan(&kind, &name, &schema, &table, &drop)

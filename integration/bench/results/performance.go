@@ -127,8 +127,9 @@ func (r *Report) inboxTable() Table {
 func (r *Report) overview(name, subject string, contenders []string) Table {
 	t := Table{
 		name: name,
-		caption: "Cost as a multiple of the same work without deduplication, with 95% confidence intervals " +
-			"(`make bench`: one worker, one row per message, " + r.Machine.summary() + "):",
+		caption: "Cost of a first delivery as a multiple of the same work without deduplication, with 95% confidence intervals " +
+			"(`make bench`: one worker, one row per message, " + r.Machine.summary() +
+			"; CPU time with `synchronous_commit=off`):",
 		header: []string{subject, "Baseline", "Extra round trips", "Latency at " + OneMilli, "Latency on loopback", "CPU time"},
 	}
 	for _, contender := range contenders {

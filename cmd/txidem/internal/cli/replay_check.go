@@ -16,8 +16,8 @@ const aboutReplayCheck = `Show what would happen if the broker delivered a messa
   would run        It has no unexpired record, so the handler would run.
   duplicate        It was processed, and would be acked without the handler.
   in flight        Another delivery or a lease holds it. It would be retried.
-  too old          It has no record and is older than the retention. It would
-                   be dead-lettered.
+  too old          It has no unexpired record and is older than the retention.
+                   It would be dead-lettered.
   from the future  Its time is more than five minutes ahead of the server's
                    clock. It would be dead-lettered.
   no partition     No partition covers its time, so the delivery would fail.

@@ -62,8 +62,8 @@ var meanings = map[string]string{
 	wouldRun:  "the message has no unexpired record, so a delivery would run the handler",
 	duplicate: "the message was processed, so a delivery would be acked without running the handler",
 	inFlight:  "a new delivery would be retried later",
-	tooOld: "the message has no record and is older than the retention or than swept records, so it may have been processed: a delivery " +
-		"would be dead-lettered",
+	tooOld: "the message has no unexpired record and is older than the retention or than swept records, so it may have been " +
+		"processed: a delivery would be dead-lettered",
 	fromFuture:  "the message time is more than five minutes ahead of the server's clock, so a delivery would be dead-lettered",
 	noPartition: "no partition covers the message time, so a delivery would fail: see txidem maintain --help",
 }
