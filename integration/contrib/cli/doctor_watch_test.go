@@ -30,17 +30,17 @@ func TestDoctorWatches(t *testing.T) {
 	}
 
 	alter(t, pool, `CREATE UNIQUE INDEX mine ON txidem_messages (message_id)`)
-	require.Regexp(t, `^\S+ \S+ new: broken index: table .*"mine"`, next())
+	require.Regexp(t, `^\S+ \S+ came: broken index: table .*"mine"`, next())
 	require.Equal(t, "    DROP INDEX public.mine;", next())
 	alter(t, pool, `ALTER INDEX mine RENAME TO other`)
-	require.Regexp(t, `resolved: index$`, next())
-	require.Regexp(t, `new: broken index: table .*"other"`, next())
+	require.Regexp(t, `went: index$`, next())
+	require.Regexp(t, `came: broken index: table .*"other"`, next())
 	require.Equal(t, "    DROP INDEX public.other;", next())
 	alter(t, pool, `ALTER TABLE txidem_messages RENAME TO elsewhere`)
-	require.Regexp(t, `new: broken look: table "txidem_messages" does not exist`, next()) // and the index did not go: nobody could look
+	require.Regexp(t, `came: broken look: table "txidem_messages" does not exist`, next()) // and the index did not go: nobody could look
 	alter(t, pool, `DROP INDEX other`, `ALTER TABLE elsewhere RENAME TO txidem_messages`)
-	require.Regexp(t, `resolved: index$`, next())
-	require.Regexp(t, `resolved: look$`, next())
+	require.Regexp(t, `went: index$`, next())
+	require.Regexp(t, `went: look$`, next())
 
 	require.NoError(t, cmd.Process.Signal(os.Interrupt))
 	require.False(t, lines.Scan())

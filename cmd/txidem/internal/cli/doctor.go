@@ -41,10 +41,9 @@ finding prevents the remaining checks from running. Finding names are stable:
 
 A table lock is reported only while a delivery is waiting for it.
 
-With --watch, the command runs until it is interrupted. It prints findings when
-they are new and when they are resolved; with --json, "change" is then "came"
-or "went". If the checks cannot run, for example during an outage, it reports a
-finding named "look".`
+With --watch, the command runs until it is interrupted. It marks new findings
+"came" and resolved findings "went". If the checks cannot run, for example
+during an outage, it reports a finding named "look".`
 
 // examination is the command's flags.
 type examination struct {

@@ -20,10 +20,10 @@ type change struct {
 
 func (c change) text(w *printer) {
 	if c.Change == "went" {
-		w.linef("%s resolved: %s", c.Time.Format(time.DateTime), c.Name)
+		w.linef("%s went: %s", c.Time.Format(time.DateTime), c.Name)
 		return
 	}
-	printFinding(w, c.Time.Format(time.DateTime)+" new: ", c.Finding)
+	printFinding(w, c.Time.Format(time.DateTime)+" came: ", c.Finding)
 }
 
 // errWatched ends a watch, which nothing but a signal does: there is nothing to say about that.
