@@ -59,7 +59,8 @@ func (r Report) String() string {
 // is newer than this release, so that an older instance can start during a rolling deploy.
 //
 // Step 4 is optional. Apply skips it, sets [Report.Skipped] and succeeds in two cases: it is the only pending step and the
-// role lacks the privileges for it, or an upgrade would add its new table to a logical replication publication.
+// role lacks the privileges for it, or an upgrade would add its new table to a logical replication publication. With
+// [Config.DeadLetters], whose step follows it, both cases are errors.
 //
 // A step that alters the table waits for running handlers, and new deliveries queue behind it. Apply therefore waits at most
 // half a second at a time, and retries until [Config.LockTimeout] has passed or ctx ends. After a timeout, call it again
@@ -75,7 +76,7 @@ func Apply(ctx context.Context, db DB, cfg *Config) (Report, error) {
 	report, err := c.locked(ctx, db, current, func(tx pgx.Tx, current int) (Report, error) {
 		return c.upUnlessPublished(ctx, tx, current, steps)
 	})
-	if current >= requiredVersion && pgerr.State(err) == pgerr.InsufficientRight {
+	if current >= requiredVersion && !c.DeadLetters && pgerr.State(err) == pgerr.InsufficientRight {
 		report.Skipped, err = err, nil
 	}
 	return report, err
@@ -99,7 +100,7 @@ func (c Config) up(ctx context.Context, tx pgx.Tx, current int, steps []Migratio
 // Down reverts the latest applied step in one transaction. It does nothing if no step is applied.
 //
 // Reverting step 1 drops all records, so every redelivered message runs again. End all leases before reverting step 3, or
-// their messages stay held indefinitely.
+// their messages stay held indefinitely. Step 5 is reverted only with [Config.DeadLetters], and fails while letters remain.
 //
 // Errors are as for [Apply], but if the connection is lost during COMMIT, a second call could revert another step. Check
 // [Status] first, or use [DownFrom].
@@ -161,12 +162,15 @@ func (c Config) change(ctx context.Context, tx pgx.Tx, text string) error {
 // run executes one step and books it. The text of a step may hold several statements; without arguments pgx sends it
 // in the simple protocol, which allows that.
 func (c Config) run(ctx context.Context, tx pgx.Tx, m Migration, text, book string) error {
+	if m.Version == deadLetterVersion {
+		return c.changeDeadLetters(ctx, tx, m, text)
+	}
 	if err := c.change(ctx, tx, text); err != nil {
-		return c.explain(fmt.Sprintf("step %04d_%s", m.Version, m.Name), err)
+		return c.explain(m.describe(), err)
 	}
 	tag, err := tx.Exec(ctx, book, m.Version, m.Name)
 	if err == nil && tag.RowsAffected() != 1 {
-		err = fmt.Errorf("the version table has no step %04d_%s: it was modified outside this package", m.Version, m.Name)
+		err = fmt.Errorf("the version table has no %s: it was modified outside this package", m.describe())
 	}
 	return c.explain("updating the version table", err)
 }

@@ -30,6 +30,10 @@ type Config struct {
 	// unchanged. It cannot be combined with PartitionBy. Default false.
 	BabelQueue bool
 
+	// DeadLetters adds step 5, which creates the table "txidem_dead_letters" for package deadletter. A schema has one such table,
+	// whatever Table is. Without DeadLetters, the table is ignored and the latest version is 4. Default false.
+	DeadLetters bool
+
 	// LockTimeout limits the wait for each lock, including the advisory lock that serializes migrations. It is rounded up to a
 	// millisecond. Default 10 s ([DefaultLockTimeout]).
 	LockTimeout time.Duration

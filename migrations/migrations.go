@@ -37,9 +37,10 @@ import (
 )
 
 // FS contains the migration files for the table public.txidem_messages. If [Config.PartitionBy] or [Config.BabelQueue] is set,
-// the files in the directory "partitioned" or "babelqueue" override the top-level files of the same name.
+// the files in the directory "partitioned" or "babelqueue" override the top-level files of the same name. The directory
+// "deadletters" has the additional migration of [Config.DeadLetters].
 //
-//go:embed *.sql partitioned/*.sql babelqueue/*.sql
+//go:embed *.sql partitioned/*.sql babelqueue/*.sql deadletters/*.sql
 var FS embed.FS
 
 // Migration is one step between two versions of the schema.
@@ -49,6 +50,8 @@ type Migration struct {
 	Up      string // SQL that migrates the schema from Version-1 to Version
 	Down    string // SQL that reverts Up
 }
+
+func (m Migration) describe() string { return fmt.Sprintf("step %04d_%s", m.Version, m.Name) }
 
 // SQL returns all migrations for cfg in version order. A nil cfg selects the defaults. An invalid cfg, such as a name that
 // PostgreSQL would truncate, returns a [*ConfigError].
@@ -65,6 +68,9 @@ func (c Config) render() ([]Migration, error) {
 	if err != nil {
 		return nil, err
 	}
+	if c.DeadLetters {
+		files = append(files, deadLetterFile)
+	}
 	steps := make([]Migration, 0, len(files)) // Glob sorts, and the numbers have leading zeros
 	for _, file := range files {
 		m, err := c.step(file)
@@ -78,7 +84,7 @@ func (c Config) render() ([]Migration, error) {
 
 func (c Config) step(upFile string) (Migration, error) {
 	base := strings.TrimSuffix(upFile, ".up.sql")
-	number, name, _ := strings.Cut(base, "_")
+	number, name, _ := strings.Cut(path.Base(base), "_")
 	version, err := strconv.Atoi(number)
 	if err != nil {
 		return Migration{}, fmt.Errorf("migrations: file %s: the name does not begin with a number", upFile)
@@ -110,5 +116,6 @@ func (c Config) text(file string) (string, error) {
 	return strings.NewReplacer(
 		sqlgen.Qualify(sqlgen.DefaultSchema, sqlgen.DefaultTable), sqlgen.Qualify(c.Schema, c.Table),
 		sqlgen.Qualify(sqlgen.DefaultSchema, sqlgen.HorizonTable(sqlgen.DefaultTable)), sqlgen.Qualify(c.Schema, sqlgen.HorizonTable(c.Table)),
+		sqlgen.Qualify(sqlgen.DefaultSchema, sqlgen.DeadLetterTable), sqlgen.Qualify(c.Schema, sqlgen.DeadLetterTable),
 	).Replace(string(text)), nil
 }

@@ -30,8 +30,11 @@ func (c Config) upUnlessPublished(ctx context.Context, tx pgx.Tx, current int, s
 			return unchanged(current), c.explain("reading the publications", err)
 		}
 	}
-	if !published {
+	switch {
+	case !published:
 		return c.up(ctx, tx, current, steps)
+	case c.DeadLetters:
+		return unchanged(current), &failure{doing: "DeadLetters requires step 4", cause: errPublished}
 	}
 	report, err := c.up(ctx, tx, current, steps[:requiredVersion])
 	report.Skipped = errPublished

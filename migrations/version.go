@@ -114,6 +114,8 @@ func (c Config) version(ctx context.Context, tx pgx.Tx) (int, error) {
 	if err != nil || current == 0 {
 		return current, c.explain("reading the version table", err)
 	}
-	_, err = c.inspect(ctx, tx) // for a table of another layout
-	return current, err
+	if _, err = c.inspect(ctx, tx); err != nil { // for a table of another layout
+		return current, err
+	}
+	return c.countDeadLetters(ctx, tx, current)
 }

@@ -42,7 +42,7 @@ const (
 	ConsumerResumed     ConsumerEventKind = "resumed"       // the pause has ended
 	ConsumerStopped     ConsumerEventKind = "stopped"       // Consume returns Err, possibly without having started
 	MessageRetried      ConsumerEventKind = "retried"       // a failure counted towards GiveUpAfter
-	MessageDeadLettered ConsumerEventKind = "dead_lettered" // the broker has stored the dead letter
+	MessageDeadLettered ConsumerEventKind = "dead_lettered" // the dead letter is stored
 	DeadLetterFailed    ConsumerEventKind = "dead_letter_failed"
 )
 

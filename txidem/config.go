@@ -26,9 +26,6 @@ const (
 // DefaultIdleLimit is the default of [Config.IdleLimit].
 const DefaultIdleLimit = 5 * time.Minute
 
-// maxConsumerBytes keeps the largest key, with MaxID, far below the limit of an index entry.
-const maxConsumerBytes = 255
-
 // Config configures a [Guard]. Only Consumer is required. See docs/configuration.md.
 type Config struct {
 	// Consumer names the logical consumer, such as "ledger" or "email". Records are keyed by message id and consumer, so all
@@ -174,7 +171,7 @@ func (c Config) withDefaults() Config {
 // validate returns the first problem as a *ConfigError.
 func (c Config) validate() error {
 	return cmp.Or(
-		fieldError("Consumer", msgid.Validate(c.Consumer, maxConsumerBytes)),
+		fieldError("Consumer", msgid.Validate(c.Consumer, msgid.MaxConsumer)),
 		fieldError("Schema", sqlgen.CheckSchema(c.Schema)),
 		fieldError("Table", sqlgen.CheckTable(c.Table)),
 		fieldError("InFlightWait", sqlgen.CheckTimeout(c.InFlightWait)),

@@ -139,6 +139,9 @@ func (m *monitor) observe(ctx context.Context, run func(context.Context) (Outcom
 	defer func() {
 		m.Total = time.Since(start)
 		progress.Note(ctx, m.Err == nil && m.Outcome != Duplicate)
+		if m.Err != nil {
+			progress.NoteFailure(ctx, m.ID)
+		}
 		m.observer.notify(ctx, m.DeliveryEvent)
 	}()
 	m.Outcome, m.Err = run(ctx)

@@ -66,6 +66,9 @@ func (d *Delivery) Call(ctx context.Context, handle func(context.Context) error)
 	var report progress.Report
 	err := handle(progress.Watch(ctx, &report))
 	d.c.breaker.observe(&d.history, &report, err == nil)
+	if id := report.FailedID.Load(); id != nil {
+		d.MessageID = *id
+	}
 	return err
 }
 

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/txidem/txidem-go/txidem"
+	"github.com/txidem/txidem-go/txidem/deadletter"
 )
 
 const (
@@ -30,6 +31,8 @@ type Config struct {
 	Logger      *slog.Logger
 	Health      *txidem.Health
 	Observer    txidem.ConsumerObserver
+
+	DeadLetterStore *deadletter.Store
 }
 
 func (c Config) withDefaults() Config {

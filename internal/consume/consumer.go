@@ -26,6 +26,9 @@ type Consumer struct {
 	// If it is zero, Extend is never called.
 	AckDeadline time.Duration
 
+	// Letters is required with a DeadLetterStore. Set it before the start-up check returns.
+	Letters Letters
+
 	slots   chan struct{} // one element per running attempt
 	breaker *breaker
 	kept    sync.WaitGroup // messages that outlive their call of Process
@@ -48,15 +51,24 @@ func New(cfg Config) (*Consumer, error) {
 // until every message is settled or given back.
 func (c *Consumer) Run(ctx context.Context, check, fetch func(context.Context) error) (err error) {
 	ctx, cancel := context.WithCancel(ctx)
+	var retrying sync.WaitGroup
 	defer func() {
 		cancel()
 		c.Wait()
+		retrying.Wait()
 		c.emit(ctx, txidem.ConsumerEvent{Kind: txidem.ConsumerStopped, Err: err})
 	}()
+	// First, because what check opens is closed by fetch.
+	if err := c.checkStore(ctx); err != nil {
+		return err
+	}
 	if err := check(ctx); err != nil {
 		return err
 	}
 	c.Start(ctx)
+	if c.DeadLetterStore != nil {
+		retrying.Go(func() { c.retryLetters(ctx) })
+	}
 	return fetch(ctx)
 }
 

@@ -60,6 +60,9 @@ type Verdict struct {
 
 // Delivery is a message from its receipt until it is settled or given back. It is not safe for concurrent use.
 type Delivery struct {
+	// MessageID is the id that the handler passed to txidem in a failed attempt. For a batch, the adapter sets it.
+	MessageID string
+
 	c       *Consumer
 	receipt Receipt
 	history history
@@ -69,6 +72,8 @@ type Delivery struct {
 	suspected int   // those outside outages; they count after all if the message is blamed for a Program failure
 	unstored  int   // failures to store the dead letter
 	final     error // replaces further attempts
+
+	randomRef string // for a letter that has no other reference
 }
 
 // errUnacked is the error of a message that is dead-lettered without an attempt.

@@ -31,7 +31,8 @@ type Message interface {
 	// Delay has the broker redeliver the message after a verdict of Retry or Wait. After an error the message waits here.
 	Delay(ctx context.Context, v Verdict) error
 
-	// DeadLetter returns when the broker has stored the dead letter. After an error it is called again.
+	// DeadLetter returns when the broker has stored the dead letter. After an error it is called again. With a DeadLetterStore
+	// it is not called, and the message must be [Storable].
 	DeadLetter(ctx context.Context, reason string) error
 
 	// GiveBack releases the message at shutdown. v is the latest verdict; before the first, only Counted is set.
@@ -136,7 +137,7 @@ func (j *job) settle(ctx context.Context) (done bool) {
 		})
 	case DeadLetter:
 		var err error
-		j.keepAlive(context.WithoutCancel(ctx), func() { j.verdict, err = j.DeadLetter(ctx, j.verdict, j.message.DeadLetter) })
+		j.keepAlive(context.WithoutCancel(ctx), func() { j.verdict, err = j.deadLetter(ctx) })
 		if err != nil {
 			return errors.Is(err, ErrLost)
 		}
@@ -144,6 +145,13 @@ func (j *job) settle(ctx context.Context) (done bool) {
 	}
 	j.send(ctx, "ack failed; the message will be redelivered", j.message.Ack)
 	return true
+}
+
+func (j *job) deadLetter(ctx context.Context) (Verdict, error) {
+	if m, ok := j.message.(Storable); ok && j.c.DeadLetterStore != nil {
+		return j.Store(ctx, j.verdict, m)
+	}
+	return j.DeadLetter(ctx, j.verdict, j.message.DeadLetter)
 }
 
 // send makes a request to the broker and reports whether it succeeded.

@@ -8,6 +8,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/txidem/txidem-go/internal/fault"
+	"github.com/txidem/txidem-go/internal/sqlgen"
 )
 
 // Session is a pooled connection of either driver.
@@ -82,11 +83,26 @@ func (s Session) Write(ctx context.Context, opts pgx.TxOptions, fn func(Querier)
 	if s.sqlConn != nil {
 		return s.writeSQL(ctx, opts, fn)
 	}
-	tx, err := s.PgxConn.BeginTx(ctx, opts)
+	return (&Tx{Conn: s.PgxConn}).write(ctx, opts, fn)
+}
+
+// WriteReplicated is Write on a pgx connection, but returns fault.ErrNotReplicated if the wait for a synchronous standby was
+// cancelled. fn must write, because otherwise COMMIT does not wait.
+func (s Session) WriteReplicated(ctx context.Context, opts pgx.TxOptions, fn func(Querier) error) error {
+	t := &Tx{Conn: s.PgxConn, Server: sqlgen.AnyServer}
+	err := t.write(ctx, opts, fn)
+	if err == nil && t.Server != 0 {
+		return fault.ErrNotReplicated
+	}
+	return err
+}
+
+func (t *Tx) write(ctx context.Context, opts pgx.TxOptions, fn func(Querier) error) error {
+	tx, err := t.Conn.BeginTx(ctx, opts)
 	if err != nil {
 		return fault.Wrap(ctx, "BEGIN", err)
 	}
-	t := &Tx{Conn: s.PgxConn, tx: tx}
+	t.tx = tx
 	defer t.Rollback(ctx)
 	if err := fn(Pgx(tx)); err != nil {
 		return err

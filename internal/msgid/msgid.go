@@ -8,6 +8,9 @@ import (
 	"unicode/utf8"
 )
 
+// MaxConsumer, in bytes, keeps the largest key far below the limit of an index entry.
+const MaxConsumer = 255
+
 // Validate returns an error if PostgreSQL could not store s verbatim in a key column. The error's text has no subject.
 func Validate(s string, maxBytes int) error {
 	switch {

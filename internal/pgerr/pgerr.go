@@ -19,6 +19,7 @@ const (
 	Deadlock            = "40P01"
 	CompletionUnknown   = "40003" // a distributed engine does not know whether it has committed
 	UndefinedTable      = "42P01"
+	InvalidSchemaName   = "3F000"
 	InsufficientRight   = "42501"
 	UndefinedColumn     = "42703"
 	UndefinedFunction   = "42883"

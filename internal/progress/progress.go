@@ -12,6 +12,8 @@ type Report struct {
 	Delivered atomic.Bool // a message was passed to txidem
 	Handled   atomic.Bool // it neither failed nor was a duplicate
 	Grouped   atomic.Bool // its handler uses GroupBy
+
+	FailedID atomic.Pointer[string] // of the latest single message that failed
 }
 
 type key struct{}
@@ -23,6 +25,13 @@ func Watch(ctx context.Context, r *Report) context.Context { return context.With
 func NoteGrouped(ctx context.Context) {
 	if r, ok := ctx.Value(key{}).(*Report); ok {
 		r.Grouped.Store(true)
+	}
+}
+
+// NoteFailure records the id of a failed message, if ctx is watched.
+func NoteFailure(ctx context.Context, id string) {
+	if r, ok := ctx.Value(key{}).(*Report); ok {
+		r.FailedID.Store(&id)
 	}
 }
 

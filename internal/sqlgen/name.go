@@ -18,6 +18,9 @@ const (
 	DefaultTable  = layout.DefaultTable
 )
 
+// DeadLetterTable is the name of a schema's dead-letter table.
+const DeadLetterTable = "txidem_dead_letters"
+
 // versionSuffix makes the name of the table in which package migrations keeps the applied versions.
 const versionSuffix = "_migrations"
 

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/txidem/txidem-go/txidem"
+	"github.com/txidem/txidem-go/txidem/deadletter"
 )
 
 // Queue is an empty source with an empty dead-letter destination, used by one test. Its methods fail that test on errors.
@@ -56,6 +57,9 @@ type Options struct {
 	Logger      *slog.Logger
 	Health      *txidem.Health
 	Observer    txidem.ConsumerObserver
+
+	// DeadLetterStore replaces the queue's dead-letter destination.
+	DeadLetterStore *deadletter.Store
 }
 
 // Broker is a server with its adapter.
