@@ -112,11 +112,14 @@ func (w *world) exec(sql string) {
 	require.NoError(w.t, err)
 }
 
+func (w *world) until(what, condition string) {
+	w.t.Helper()
+	await.Until(w.t, what, func() bool { return w.Holds(w.t, condition) })
+}
+
 func (w *world) awaitNoneMarked() {
 	w.t.Helper()
-	await.Until(w.t, "no letter is marked", func() bool {
-		return w.Holds(w.t, `SELECT NOT EXISTS (SELECT FROM txidem_dead_letters WHERE retry_at IS NOT NULL)`)
-	})
+	w.until("no letter is marked", `SELECT NOT EXISTS (SELECT FROM txidem_dead_letters WHERE retry_at IS NOT NULL)`)
 }
 
 // book is the consumer's handler: it inserts the body into effects.
