@@ -26,7 +26,7 @@ func (l *lane) attempt(ctx context.Context, batch []*delivery) {
 		l.tryBatch(ctx, batch)
 	}
 	if l.p.c.byKey {
-		// Dead letters are stored one at a time. Without the slot, thousands of keys could queue for that and time out.
+		// Dead letters share one producer or the store's pool. Without the slot, thousands of keys could queue and time out.
 		defer l.policy.Release()
 	} else {
 		l.policy.Release()
@@ -93,6 +93,9 @@ func (l *lane) call(ctx context.Context, batch []*delivery) []error {
 	errs := make([]error, len(batch))
 	for i, result := range complete(l.p.c.handle(ctx, records), len(batch)) {
 		errs[i] = result.Err
+		if result.Err != nil && result.ID != "" {
+			batch[i].MessageID = result.ID
+		}
 	}
 	return errs
 }

@@ -25,16 +25,29 @@ func (c *consumer) check(ctx context.Context, client *kgo.Client) error {
 	switch {
 	case len(c.subscription.topics) == 0:
 		return errors.New("kafkatx: there is no topic to consume: add kgo.ConsumeTopics to opts")
+	case c.policy.DeadLetterStore != nil:
+		if err := checkGroupName(c.subscription.group); err != nil {
+			return err
+		}
+		return c.checkFailed(c.verifyTopics(ctx, client))
 	case option[bool](client, kgo.ManualFlushing):
 		return errors.New("kafkatx: a client with kgo.ManualFlushing does not store dead letters: remove it from opts")
 	case !c.subscription.regex && slices.Contains(c.subscription.topics, c.deadLetter):
 		return errConsumed
 	}
 	if err := c.checkTopics(ctx, client); err != nil {
-		c.stopIfFatal(err)
-		return fmt.Errorf("kafkatx: %w", err)
+		return c.checkFailed(err)
 	}
 	return c.checkSettings(ctx, client)
+}
+
+// checkFailed reports the broker's error, if there is one.
+func (c *consumer) checkFailed(err error) error {
+	if err == nil {
+		return nil
+	}
+	c.stopIfFatal(err)
+	return fmt.Errorf("kafkatx: %w", err)
 }
 
 func (c *consumer) checkTopics(ctx context.Context, client *kgo.Client) error {

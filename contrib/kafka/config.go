@@ -7,6 +7,7 @@ import (
 
 	"github.com/txidem/txidem-go/internal/consume"
 	"github.com/txidem/txidem-go/txidem"
+	"github.com/txidem/txidem-go/txidem/deadletter"
 )
 
 // The defaults of [Config].
@@ -15,11 +16,15 @@ const (
 	DefaultBatchSize = 100
 )
 
-// Config configures a consumer. Only DeadLetter is required.
+// Config configures a consumer. It needs either DeadLetter or DeadLetterStore.
 type Config struct {
 	// DeadLetter is the topic for records that fail permanently, such as "charges.dead". It must exist, and be neither
-	// consumed nor compacted. Required.
+	// consumed nor compacted. Required, unless DeadLetterStore is set.
 	DeadLetter string
+
+	// DeadLetterStore keeps those records in PostgreSQL instead of a topic. The consumer passes the letters that are marked for
+	// retry to its handler, out of order and whichever partitions it owns. Required, unless DeadLetter is set.
+	DeadLetterStore *deadletter.Store
 
 	// Concurrency is how many handlers run concurrently, each for a different partition, or with ByKey for a different key.
 	// Each needs a connection of the Guard's pool, unless they share transactions through txidem.GroupBy. Default 1.
@@ -66,14 +71,16 @@ func (c *Config) batchSize() int { return min(cmp.Or(c.BatchSize, DefaultBatchSi
 // policy returns the consumer policy for a source, or a *txidem.ConfigError.
 func (c *Config) policy(source string) (*consume.Consumer, error) {
 	switch {
-	case c.DeadLetter == "":
-		return nil, &txidem.ConfigError{Field: "DeadLetter", Problem: "is empty: name a topic, such as charges.dead"}
+	case c.DeadLetter == "" && c.DeadLetterStore == nil:
+		return nil, &txidem.ConfigError{Field: "DeadLetter", Problem: "is empty: name a topic, such as charges.dead, or set DeadLetterStore"}
+	case c.DeadLetter != "" && c.DeadLetterStore != nil:
+		return nil, consume.ErrTwoDestinations
 	case c.BatchSize < 0:
 		return nil, &txidem.ConfigError{Field: "BatchSize", Problem: "is negative"}
 	}
 	return consume.New(consume.Config{
 		Package: pkg, Info: txidem.ConsumerInfo{Broker: "kafka", Source: source},
 		Concurrency: c.Concurrency, Timeout: c.Timeout, GiveUpAfter: c.GiveUpAfter, Backoff: c.Backoff,
-		Logger: c.Logger, Health: c.Health, Observer: c.Observer,
+		Logger: c.Logger, Health: c.Health, Observer: c.Observer, DeadLetterStore: c.DeadLetterStore,
 	})
 }

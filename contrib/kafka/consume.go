@@ -57,7 +57,7 @@ type consumer struct {
 	handle       BatchHandler
 	batchSize    int
 	byKey        bool
-	deadLetter   string
+	deadLetter   string // empty with a DeadLetterStore
 	subscription subscription
 	policy       *consume.Consumer
 
@@ -89,6 +89,7 @@ func (c *consumer) run(ctx context.Context, opts []kgo.Opt, cfg *Config) error {
 	var client *kgo.Client
 	return c.policy.Run(running, func(ctx context.Context) (err error) {
 		client, err = c.connect(ctx, opts)
+		c.policy.Letters = consume.Letters{Sources: func() []string { return c.letterSources(client) }, Handle: c.retryLetter}
 		return err
 	}, func(running context.Context) error {
 		err := c.consume(running, client)

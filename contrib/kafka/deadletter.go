@@ -10,10 +10,12 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/txidem/txidem-go/internal/consume"
 )
 
-// The headers that a dead letter has after the record's own. They replace those of an earlier dead-lettering, and are left out
-// if they would make the record too large for the topic.
+// The headers that a dead letter in the DeadLetter topic has after the record's own. They replace those of an earlier
+// dead-lettering, and are left out if they would make the record too large for the topic.
 const (
 	HeaderError     = "Txidem-Error"     // why the record was dead-lettered
 	HeaderTopic     = "Txidem-Topic"     // its topic
@@ -48,9 +50,8 @@ func (c *consumer) producerOptions() []kgo.Opt {
 // its offset stays before the record.
 func (p *partition) deadLetter(ctx context.Context, d *delivery) error {
 	verdict := d.verdict
-	store := func(ctx context.Context, reason string) error { return p.store(ctx, d, reason) }
 	try := func() (err error) {
-		if verdict, err = d.DeadLetter(ctx, verdict, store); err == nil {
+		if verdict, err = p.tryDeadLetter(ctx, d, verdict); err == nil {
 			p.settle(d.record)
 		}
 		return err
@@ -64,6 +65,17 @@ func (p *partition) deadLetter(ctx context.Context, d *delivery) error {
 		})
 	}
 	return err
+}
+
+// tryDeadLetter makes one attempt at the configured destination.
+func (p *partition) tryDeadLetter(ctx context.Context, d *delivery, v consume.Verdict) (consume.Verdict, error) {
+	if p.c.policy.DeadLetterStore == nil {
+		return d.DeadLetter(ctx, v, func(ctx context.Context, reason string) error { return p.store(ctx, d, reason) })
+	}
+	p.mu.Lock()
+	id := p.id
+	p.mu.Unlock()
+	return d.Store(ctx, v, storable{record: d.record, group: p.c.subscription.group, topic: id})
 }
 
 // store gives the letter a new timestamp, because Kafka measures retention from it.

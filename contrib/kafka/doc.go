@@ -5,8 +5,9 @@
 //	err := kafkatx.Consume(ctx, opts, kafkatx.JSON(handle), &kafkatx.Config{DeadLetter: "charges.dead"})
 //
 // A failed record is retried with backoff while its partition waits and the others continue. One that fails permanently is
-// stored in the topic [Config.DeadLetter]. While the database is unavailable the consumer pauses, and failures do not count.
-// Records of aborted transactions are skipped by default. The README lists settings, permissions and limits.
+// stored in the topic [Config.DeadLetter], or in PostgreSQL with [Config.DeadLetterStore], from where it can be retried. While
+// the database is unavailable the consumer pauses, and failures do not count. Records of aborted transactions are skipped by
+// default. The README lists settings, permissions and limits.
 //
 // With [Config.ByKey], the records of a partition run concurrently and in order within each key, and only the key of a failed
 // record waits.

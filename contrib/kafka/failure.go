@@ -25,7 +25,7 @@ var remedies = map[error]string{
 	errRecreated:                    "start the consumer again to read the new topic",
 	errNoOffset:                     "commit one, or remove AtCommitted from opts",
 	kerr.InvalidTopicException:      "check the topic's name",
-	kerr.TopicAuthorizationFailed:   "grant Read on the consumed topics and Write on the DeadLetter topic",
+	kerr.TopicAuthorizationFailed:   "grant Read on the consumed topics and Write on the DeadLetter topic, if any",
 	kerr.GroupAuthorizationFailed:   "grant Read on the group",
 	kerr.InvalidGroupID:             "change kgo.ConsumerGroup",
 	kerr.InvalidSessionTimeout:      "change kgo.SessionTimeout",

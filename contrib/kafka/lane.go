@@ -1,6 +1,7 @@
 package kafkatx
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"slices"
@@ -95,7 +96,8 @@ func (l *lane) abandon(ctx context.Context) {
 
 func (l *lane) receive(n int) {
 	for _, r := range l.source.take(n) {
-		receipt := consume.Receipt{Attrs: l.p.attrs(slog.Int64("offset", r.Offset), slog.String("deadLetter", l.p.c.deadLetter))}
+		destination := cmp.Or(l.p.c.deadLetter, "DeadLetterStore")
+		receipt := consume.Receipt{Attrs: l.p.attrs(slog.Int64("offset", r.Offset), slog.String("deadLetter", destination))}
 		l.open = append(l.open, &delivery{Delivery: l.policy.Receive(receipt), record: r})
 		l.passed = time.Now()
 	}

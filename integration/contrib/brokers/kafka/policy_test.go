@@ -96,10 +96,14 @@ func (q *queue) Consume(ctx context.Context, handle suite.Handler, o suite.Optio
 	if q.keyed {
 		defer q.noteReread()
 	}
-	return q.entryPoint(ctx, q.options(), handle, &kafkatx.Config{
-		DeadLetter: q.dead, Concurrency: o.Concurrency, GiveUpAfter: o.GiveUpAfter,
+	cfg := &kafkatx.Config{
+		DeadLetterStore: o.DeadLetterStore, Concurrency: o.Concurrency, GiveUpAfter: o.GiveUpAfter,
 		Backoff: o.Backoff, Logger: o.Logger, Health: o.Health, Observer: o.Observer,
-	})
+	}
+	if o.DeadLetterStore == nil {
+		cfg.DeadLetter = q.dead
+	}
+	return q.entryPoint(ctx, q.options(), handle, cfg)
 }
 
 // noteReread finds the dead letters that the offset has not passed. With ByKey, a held record can precede them.

@@ -177,7 +177,7 @@ func (q *topic) consumeBatches(handle kafkatx.BatchHandler, cfg kafkatx.Config) 
 }
 
 func (q *topic) complete(cfg *kafkatx.Config) {
-	if cfg.DeadLetter == "" {
+	if cfg.DeadLetter == "" && cfg.DeadLetterStore == nil {
 		cfg.DeadLetter = q.dead
 	}
 	cfg.Logger = slog.New(slog.NewTextHandler(&q.log, nil))
