@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"slices"
 	"strings"
 
 	"github.com/redis/go-redis/v9"
@@ -29,9 +30,17 @@ func (c *consumer) probe(ctx context.Context, command ...any) *redis.Cmd {
 	return c.eval(ctx, probeScript, []string{c.cfg.Stream}, command...)
 }
 
-// probeBoth is probe with access to the dead-letter stream.
+// probeBoth is probe with access to the dead-letter stream, if there is one.
 func (c *consumer) probeBoth(ctx context.Context, command ...any) *redis.Cmd {
-	return c.eval(ctx, probeScript, []string{c.cfg.Stream, c.cfg.DeadLetter}, command...)
+	return c.eval(ctx, probeScript, c.keys(), command...)
+}
+
+// keys returns the streams that the consumer uses, the source first.
+func (c *consumer) keys() []string {
+	if c.cfg.DeadLetterStore != nil {
+		return []string{c.cfg.Stream}
+	}
+	return []string{c.cfg.Stream, c.cfg.DeadLetter}
 }
 
 // noID is an id that no entry can have, so a command with it changes no entry.
@@ -71,6 +80,9 @@ func (c *consumer) checkCommands(ctx context.Context) error {
 }
 
 func (c *consumer) checkDeadLetter(ctx context.Context) error {
+	if c.cfg.DeadLetterStore != nil {
+		return nil
+	}
 	switch kind, err := c.probeBoth(ctx, "type", c.cfg.DeadLetter).Text(); {
 	case replied(err, "CROSSSLOT"):
 		return fmt.Errorf("redistx: DeadLetter %s is in another slot of the Cluster than %s: name both with the same {tag}",
@@ -88,7 +100,7 @@ func (c *consumer) checkDeadLetter(ctx context.Context) error {
 }
 
 func (c *consumer) checkExpiry(ctx context.Context) error {
-	for _, key := range []string{c.cfg.DeadLetter, c.cfg.Stream} {
+	for _, key := range slices.Backward(c.keys()) {
 		switch ttl, err := c.probeBoth(ctx, "pttl", key).Int64(); {
 		case err != nil:
 			c.policy.Log(ctx, slog.LevelWarn, "pttl failed: make sure that neither stream expires", slog.Any("error", err))

@@ -8,6 +8,7 @@ import (
 
 	"github.com/txidem/txidem-go/internal/consume"
 	"github.com/txidem/txidem-go/txidem"
+	"github.com/txidem/txidem-go/txidem/deadletter"
 )
 
 // The defaults of [Config].
@@ -23,7 +24,7 @@ const (
 	minMinIdle = 500 * time.Millisecond
 )
 
-// Config configures a consumer. Stream, Group and DeadLetter are required.
+// Config configures a consumer. It needs Stream, Group, and either DeadLetter or DeadLetterStore.
 type Config struct {
 	// Stream is the key of the stream. Required.
 	Stream string
@@ -32,8 +33,12 @@ type Config struct {
 	Group string
 
 	// DeadLetter is the key of the stream for messages that fail permanently. The first dead letter creates it. In a cluster
-	// or ring it needs the hash tag of Stream: {charges} and {charges}:dead. Required.
+	// or ring it needs the hash tag of Stream: {charges} and {charges}:dead. Required, unless DeadLetterStore is set.
 	DeadLetter string
+
+	// DeadLetterStore keeps those messages in PostgreSQL instead of a stream. The consumer passes the letters that are marked
+	// for retry to its handler. Required, unless DeadLetter is set.
+	DeadLetterStore *deadletter.Store
 
 	// MinIdle is how long after a worker's last renewal its messages are taken over. It can be shorter than the handler
 	// takes. Use the same value throughout a group. At least 500 ms, default 30 s ([DefaultMinIdle]).
@@ -70,7 +75,7 @@ func (c Config) policy() consume.Config {
 		Package: packageName, Info: txidem.ConsumerInfo{Broker: "redis", Source: c.Stream + "/" + c.Group},
 		Concurrency: c.Concurrency, Timeout: c.Timeout, GiveUpAfter: c.GiveUpAfter, Backoff: c.Backoff,
 		Logger: cmp.Or(c.Logger, slog.Default()).With(slog.String("stream", c.Stream), slog.String("group", c.Group)),
-		Health: c.Health, Observer: c.Observer,
+		Health: c.Health, Observer: c.Observer, DeadLetterStore: c.DeadLetterStore,
 	}
 }
 
@@ -81,8 +86,14 @@ func (c Config) validate() error {
 		return &txidem.ConfigError{Field: "Stream", Problem: "is empty: name the stream to consume"}
 	case c.Group == "":
 		return &txidem.ConfigError{Field: "Group", Problem: "is empty: name the consumer group"}
-	case c.DeadLetter == "" || c.DeadLetter == c.Stream:
-		return &txidem.ConfigError{Field: "DeadLetter", Problem: fmt.Sprintf("is %q: name another stream, not the source", c.DeadLetter)}
+	case c.DeadLetterStore != nil && c.DeadLetter != "":
+		return consume.ErrTwoDestinations
+	case c.DeadLetterStore != nil && len(c.letterSource()) > maxSource:
+		return &txidem.ConfigError{Field: "Stream", Problem: fmt.Sprintf("and Group make a letter's source of %d bytes, and "+
+			"DeadLetterStore allows %d: shorten them, or use DeadLetter", len(c.letterSource()), maxSource)}
+	case c.DeadLetterStore == nil && (c.DeadLetter == "" || c.DeadLetter == c.Stream):
+		return &txidem.ConfigError{Field: "DeadLetter", Problem: fmt.Sprintf(
+			"is %q: name another stream, not the source, or set DeadLetterStore instead", c.DeadLetter)}
 	case c.MinIdle < minMinIdle:
 		return &txidem.ConfigError{Field: "MinIdle", Problem: fmt.Sprintf("is %s, which is too short to distinguish running workers "+
 			"from crashed ones: set %s or more; 30s is usual", c.MinIdle, minMinIdle)}

@@ -55,6 +55,7 @@ func Consume(ctx context.Context, client redis.UniversalClient, handle Handler, 
 		return err
 	}
 	c.policy.AckDeadline = c.cfg.MinIdle
+	c.policy.Letters = consume.Letters{Sources: func() []string { return []string{c.cfg.letterSource()} }, Handle: c.retryLetter}
 	c.pipelines = c.newPipelines()
 	return c.policy.Run(ctx, c.check, c.fetch)
 }

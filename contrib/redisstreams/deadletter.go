@@ -14,7 +14,7 @@ import (
 	"github.com/txidem/txidem-go/txidem"
 )
 
-// The fields that a dead letter has after the entry's own. They replace those of an earlier dead letter.
+// The fields that a dead letter in the DeadLetter stream has after the entry's own. They replace those of an earlier dead letter.
 const (
 	FieldError  = "txidem-error"  // the reason
 	FieldStream = "txidem-stream" // the source stream
@@ -87,7 +87,14 @@ func (e *entry) rescue(ctx context.Context, last error) error {
 	}
 	delivery := e.policy.Receive(consume.Receipt{Attrs: []slog.Attr{slog.String("id", e.msg.ID)}})
 	defer delivery.Close()
-	if _, err := delivery.DeadLetter(ctx, consume.Verdict{Err: txidem.Permanent(cause)}, e.move); err != nil {
+	verdict := consume.Verdict{Err: txidem.Permanent(cause)}
+	var err error
+	if e.cfg.DeadLetterStore == nil {
+		_, err = delivery.DeadLetter(ctx, verdict, e.move)
+	} else if _, err = delivery.Store(ctx, verdict, e); err == nil {
+		_ = e.Ack(ctx) // only Redis 6.2 still lists the entry as pending; at worst it is logged as lost
+	}
+	if err != nil {
 		return fmt.Errorf("%w, and is lost when this consumer stops: %w", errTrimmed, err)
 	}
 	return nil

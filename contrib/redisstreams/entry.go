@@ -28,13 +28,13 @@ var (
 	errRejected = txidem.Permanent(errors.New("the dead letter could not be stored at first; the log has the original reason"))
 )
 
-// entry is a pending stream entry. It implements consume.Message.
+// entry is a pending stream entry. It implements consume.Message and consume.Storable.
 type entry struct {
 	*consumer
 	msg    redis.XMessage
 	digest uint32
 
-	mu       sync.Mutex // orders Extend with Handle and DeadLetter
+	mu       sync.Mutex // orders Extend with Handle, DeadLetter and Letter
 	owner    string
 	attempt  int       // the delivery count in Redis
 	due      time.Time // of a retry that has not started
@@ -114,11 +114,11 @@ func (e *entry) GiveBack(ctx context.Context, v consume.Verdict) error {
 // release lets any worker take the entry over after delay. Nobody can take over a trimmed entry, so it is dead-lettered.
 func (e *entry) release(ctx context.Context, v consume.Verdict, delay time.Duration) error {
 	owner, idle := dueAfter(delay, e.cfg.MinIdle)
-	if e.owner == ownerRejected {
+	if e.owner == ownerRejected || v.Committed { // another attempt at a committed entry would ack it as a duplicate
 		owner = ownerRejected
 	}
 	err := e.claim(ctx, owner, idle, v.Counted)
-	if errors.Is(err, errTrimmed) {
+	if errors.Is(err, errTrimmed) || err != nil && e.trimmed && e.cfg.DeadLetterStore != nil { // the store works without Redis
 		err = e.rescue(ctx, v.Err)
 	}
 	if err == nil {

@@ -40,7 +40,7 @@ func (q policyQueue) Publish(messages []suite.Raw) {
 func (q policyQueue) Consume(ctx context.Context, handle suite.Handler, o suite.Options) error {
 	return redistx.Consume(ctx, q.client, redistx.JSON("data", handle), config(redistx.Config{
 		MinIdle: 4 * minIdle, Concurrency: o.Concurrency, GiveUpAfter: o.GiveUpAfter, Logger: o.Logger,
-		Backoff: o.Backoff, Health: o.Health, Observer: o.Observer,
+		Backoff: o.Backoff, Health: o.Health, Observer: o.Observer, DeadLetterStore: o.DeadLetterStore,
 	}))
 }
 

@@ -49,7 +49,10 @@ func (q *queue) publish(data string) string {
 
 // config has the defaults of these tests for what cfg leaves open.
 func config(cfg redistx.Config) *redistx.Config {
-	cfg.Stream, cfg.Group, cfg.DeadLetter = "charges", "ledger", "charges:dead"
+	cfg.Stream, cfg.Group = "charges", "ledger"
+	if cfg.DeadLetterStore == nil {
+		cfg.DeadLetter = "charges:dead"
+	}
 	if cfg.MinIdle == 0 {
 		cfg.MinIdle = minIdle
 	}
