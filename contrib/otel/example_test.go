@@ -11,6 +11,7 @@ import (
 
 	txidemotel "github.com/txidem/txidem-go/contrib/otel"
 	"github.com/txidem/txidem-go/txidem"
+	"github.com/txidem/txidem-go/txidem/deadletter"
 )
 
 // Charge is the message of the example, and subscribe is the broker's client.
@@ -42,4 +43,25 @@ func Example() {
 		return handle(telemetry.From(ctx, propagation.MapCarrier(headers)), c)
 	})
 	_ = guard.RunSweeper(context.Background(), time.Hour, txidem.SweepOptions{Report: telemetry.Sweeps("ledger")})
+}
+
+func ExampleTelemetry_WatchDeadLetters() {
+	ctx, stop := context.WithCancel(context.Background())
+	defer stop()
+	telemetry, err := txidemotel.New(txidemotel.Config{})
+	if err != nil {
+		log.Print(err)
+		return
+	}
+	store, err := deadletter.New(pool, &deadletter.Config{Consumer: "ledger"})
+	if err != nil {
+		log.Print(err)
+		return
+	}
+	go func() {
+		if err := telemetry.WatchDeadLetters(ctx, store, time.Minute); err != nil {
+			log.Print(err)
+		}
+	}()
+	// Run the consumer, with store as its DeadLetterStore.
 }

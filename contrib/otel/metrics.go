@@ -36,10 +36,11 @@ type metrics struct {
 	swept      metric.Int64Counter
 	sets       *sets
 	consumers  *consumerMetrics
+	stores     *storeMetrics
 }
 
 func newMetrics(m metric.Meter) (made metrics, err error) {
-	var errs [7]error
+	var errs [8]error
 	made.deliveries, errs[0] = m.Float64Histogram("txidem.delivery.duration", metric.WithUnit("s"), buckets,
 		metric.WithDescription("Duration of a delivery, including all attempts."))
 	made.steps, errs[1] = m.Float64Histogram("txidem.step.duration", metric.WithUnit("s"), buckets,
@@ -54,6 +55,7 @@ func newMetrics(m metric.Meter) (made metrics, err error) {
 	made.groups, errs[6] = m.Int64Histogram("txidem.group.size", metric.WithUnit("{message}"),
 		metric.WithExplicitBucketBoundaries(1, 2, 4, 8, 16, 32, 64, 128),
 		metric.WithDescription("Messages in the transaction of each delivery with GroupBy."))
+	made.stores, errs[7] = newStoreMetrics(m)
 	made.sets = &sets{made: map[labels]metric.MeasurementOption{}}
 	return made, errors.Join(errs[:]...)
 }

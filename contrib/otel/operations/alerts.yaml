@@ -121,8 +121,33 @@ groups:
         annotations:
           summary: "{{ $labels.txidem_source }}: messages were dead-lettered ({{ $labels.txidem_cause }})"
           description: >-
-            Each dead letter carries its reason. Fix the producer or the handler, then send the messages back as the adapter's
-            README describes.
+            Each dead letter carries its reason. With a DeadLetterStore, start with `txidem dead stats`. Otherwise fix the
+            producer or the handler, then send the messages back as the adapter's README describes.
+
+      # Replicas report the same letters, hence max. While none reports, the last known value keeps the alert from resolving.
+      - alert: TxidemDeadLettersWaiting
+        expr: |
+          (max by (txidem_consumer, txidem_source) (txidem_dead_letters_stored)
+          or max by (txidem_consumer, txidem_source) (last_over_time(txidem_dead_letters_stored[20m]))) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.txidem_consumer }}: dead letters from {{ $labels.txidem_source }} are waiting ({{ $value | humanize }})"
+          description: >-
+            Run `txidem dead stats` to see them by cause. Fix the cause, then run `txidem dead retry`, or `txidem dead discard`
+            for those that can never succeed. The alert resolves when no letter is left.
+
+      - alert: TxidemDeadLettersNotCounted
+        expr: txidem_dead_letters_count_failed > 0
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }}: dead letters cannot be counted"
+          description: >-
+            TxidemDeadLettersWaiting does not work unless another replica can count them. Run `txidem dead stats` to see whether
+            any are waiting. The log entry "the dead-letter gauges are not reported" has the error.
 
       - alert: TxidemDeadLettersNotStored
         expr: sum by (txidem_broker, txidem_source) (rate(txidem_consumer_dead_letter_failures_total[5m])) > 0
@@ -132,8 +157,8 @@ groups:
         annotations:
           summary: "{{ $labels.txidem_source }}: dead letters cannot be stored"
           description: >-
-            The messages stay unacknowledged and may block others. The "dead letter not stored" log entry has the broker's
-            error. Check that the destination exists, is not full and is writable.
+            The messages stay unacknowledged and may block others. The "dead letter not stored" log entry has the
+            error. Check that the destination or the dead-letter table exists, is not full and is writable.
 
       - alert: TxidemRetriesPersist
         expr: sum by (txidem_broker, txidem_source) (rate(txidem_consumer_retries_total[5m])) > 0

@@ -140,3 +140,42 @@ tests:
           - {labels: '{alertname="TxidemRetriesPersist",txidem_source="lasting"}', value: 1}
           - {labels: '{alertname="TxidemDeadLettersNotStored",txidem_source="lasting"}', value: 1}
       - {expr: ALERTS, eval_time: 90m}
+
+  - name: stored letters fire once for all replicas, and resolve when a running replica reports none
+    interval: 1m
+    input_series:
+      - series: txidem_dead_letters_stored{instance="a",txidem_consumer="ledger",txidem_source="charges"}
+        values: 0x4 3x25 0x30
+      - series: txidem_dead_letters_stored{instance="b",txidem_consumer="ledger",txidem_source="charges"}
+        values: 0x4 3x25 0x30
+      - series: txidem_dead_letters_stored{instance="stopped",txidem_consumer="ledger",txidem_source="charges"}
+        values: 0x4 3x23 stale
+      - series: txidem_dead_letters_stored{instance="a",txidem_consumer="ledger",txidem_source="brief"}
+        values: 0x17 1x2 0x40
+    alert_rule_test:
+      - eval_time: 20m
+        alertname: TxidemDeadLettersWaiting
+        exp_alerts:
+          - exp_labels: {severity: warning, txidem_consumer: ledger, txidem_source: charges}
+            exp_annotations:
+              summary: "ledger: dead letters from charges are waiting (3)"
+              description: >-
+                Run `txidem dead stats` to see them by cause. Fix the cause, then run `txidem dead retry`, or `txidem dead discard`
+                for those that can never succeed. The alert resolves when no letter is left.
+      - {eval_time: 31m, alertname: TxidemDeadLettersWaiting}
+
+  - name: failed counts do not resolve the alert before they have their own
+    interval: 1m
+    input_series:
+      - series: txidem_dead_letters_stored{instance="lasting",txidem_consumer="ledger",txidem_source="charges"}
+        values: 3x9 stale
+      - series: txidem_dead_letters_count_failed{instance="lasting"}
+        values: 0x9 1x40
+      - series: txidem_dead_letters_count_failed{instance="brief"}
+        values: 0x22 1x4 0x30
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 26m
+        exp_samples:
+          - {labels: '{alertname="TxidemDeadLettersWaiting"}', value: 1}
+          - {labels: '{alertname="TxidemDeadLettersNotCounted",instance="lasting"}', value: 1}

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -44,9 +45,13 @@ func TestDashboard(t *testing.T) {
 	await.Until(t, "a running consumer", func() bool { return undeliverable.handled.Load() > 0 })
 	require.NoError(t, undeliverable.js.DeleteStream(t.Context(), "dead"))
 	undeliverable.publish("", nil)
+	table := newLetterTable(t)
+	table.put(consumer, "charges", "1")
+	watch(t, telemetry, table.store(consumer), time.Second)
 	queries := dashboardQueries(t)
 	require.NotEmpty(t, queries)
-	queries = append(queries, `ALERTS{alertname="TxidemDeadLetters",alertstate="firing",txidem_cause="undecodable"}`)
+	queries = append(queries, `ALERTS{alertname="TxidemDeadLetters",alertstate="firing",txidem_cause="undecodable"}`,
+		`ALERTS{alertname="TxidemDeadLettersWaiting",txidem_consumer="ledger",txidem_source="charges"}`)
 	for round := 0; len(queries) > 0; round++ {
 		require.Less(t, round, 30, "without data: %q", queries)
 		failing.publish(`{"id":"failing"}`, nil)
