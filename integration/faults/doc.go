@@ -19,6 +19,9 @@
 // The modes GroupedWrap and GroupedPipeline break a group of concurrent calls (GroupBy). They also check each caller's result
 // against the database.
 //
+// The modes StorePut, StoreRetry and StoreRun break one step of a dead letter's way through a deadletter.Store, and do the other
+// steps without faults. The message must have a letter or an effect after the step, and one effect and no letter in the end.
+//
 // -short runs a sample of the matrix (every mode, warm, with its first handler) and leaves out the mutants of the library,
 // each of which is a build of the suite. TXIDEM_MATRIX=full runs every handler
 // of every mode from every start; without it only Process and Pipeline have new connections, and one handler of a mode finds

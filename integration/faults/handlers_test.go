@@ -20,7 +20,7 @@ type story struct {
 
 	acked  int    // deliveries that ended without an error
 	unsure int    // those that ended without a word on whether their effect is there, or counts
-	runs   int    // of the handler, in the mode ProcessResult
+	runs   int    // of the handler, in ProcessResult and the dead-letter modes
 	answer string // what the first delivery that was acked has returned, in that mode
 
 	// In the modes with GroupBy.
@@ -58,6 +58,10 @@ type script struct {
 	opts  []txidem.BatchOption
 	work  errandFunc   // in place of run, in the modes of leases
 	group *groupScript // in place of run, in the modes with GroupBy
+
+	// In the dead-letter modes.
+	committed bool // the message has its effect before it is dead-lettered
+	renewed   bool // the handler waits for one renewal of the letter's lease
 }
 
 func (s script) String() string { return s.name }

@@ -117,6 +117,9 @@ func (l *line) judge(t *testing.T, s *shot, err error) finding {
 	t.Helper()
 	leaked, leak := l.settle(t.Context())
 	assert.NoError(t, leak)
+	if l.mode.promise == deadLettered {
+		l.finishLetter(t, s.story)
+	}
 	b := l.balance(t, s.story)
 	f := l.compare(b, s.story)
 	f.leaked = leaked
@@ -146,6 +149,10 @@ func (l *line) judge(t *testing.T, s *shot, err error) finding {
 // deliverAgain delivers one more copy, which changes nothing, unless the mode repeats what it does: once then.
 func (l *line) deliverAgain(t *testing.T, s *shot, b balance) {
 	t.Helper()
+	if l.mode.promise == deadLettered {
+		l.deadLetterAgain(t, s.story, b)
+		return
+	}
 	assert.NoError(t, s.deliver(t.Context(), ampleTime), "one more copy")
 	if l.mode.repeats {
 		for part := range b.parts {

@@ -15,6 +15,7 @@ import (
 	"github.com/txidem/txidem-go/integration/harness/tracing"
 	"github.com/txidem/txidem-go/internal/pgproxy"
 	"github.com/txidem/txidem-go/txidem"
+	"github.com/txidem/txidem-go/txidem/deadletter"
 )
 
 // inFlightWait is short, so that a copy which is left in flight by a black hole is given back to the broker soon.
@@ -30,6 +31,7 @@ type line struct {
 	proxy *pgproxy.Proxy
 	pool  *pgxpool.Pool // through the proxy
 	guard *txidem.Guard
+	store *deadletter.Store
 	told  int // messages so far
 
 	// deadline is that of a delivery which is to be broken by a fault that needs one. It grows when the machine is slow.
@@ -50,6 +52,7 @@ func newLine(t *testing.T, g group) *line {
 	require.NoError(t, err)
 	t.Cleanup(l.proxy.Close)
 	l.pool = g.db.Pool(t, l.through)
+	l.store = mustStore(t, l.pool)
 	l.guard, err = txidem.New(l.pool, &txidem.Config{
 		Consumer: consumer, InFlightWait: inFlightWait, Retention: retention, Tracer: lineup.Tracer(tracing.Watched(t)),
 	})
@@ -87,6 +90,7 @@ func (l *line) next(t *testing.T) *story {
 	s := newStory(fmt.Sprintf("%s-%d", l.name, l.told))
 	l.leaveRecords(t, s)
 	l.storeDuplicate(t, s)
+	l.leaveLetter(t, s)
 	return s
 }
 

@@ -19,10 +19,11 @@ type mode struct {
 	name        string
 	promise     string
 	handlers    []script
-	cold        []script // those that run on a new connection as well
-	misbehaving bool     // also with the handlers that need the guard at the end of the transaction
-	repeats     bool     // a message that was processed runs again, whenever it is delivered
-	found       []start  // the records that its deliveries find; none where another mode claims in the same way
+	cold        []script    // those that run on a new connection as well
+	misbehaving bool        // also with the handlers that need the guard at the end of the transaction
+	repeats     bool        // a message that was processed runs again, whenever it is delivered
+	found       []start     // the records that its deliveries find; none where another mode claims in the same way
+	letter      letterStage // where a dead-letter mode starts; zero in the others
 	deliver     func(ctx context.Context, l *line, s *story) error
 }
 
@@ -48,6 +49,9 @@ var modes = []mode{
 	{name: "WrapLease", promise: underLease, handlers: errands, deliver: wrapLease},
 	{name: "Lease", promise: underLease, handlers: errands, found: endedLease, deliver: lease},
 	{name: "WrapSeen", promise: seenSet, handlers: scripts, found: everyRecord, deliver: wrapSeen},
+	{name: "StorePut", promise: deadLettered, handlers: plainLetters, cold: plainLetters[:1], letter: unstored, deliver: putLetter},
+	{name: "StoreRetry", promise: deadLettered, handlers: plainLetters[:1], cold: plainLetters[:1], letter: stored, deliver: markLetter},
+	{name: "StoreRun", promise: deadLettered, handlers: retriedLetters, cold: retriedLetters[:1], letter: marked, deliver: runLetter},
 }
 
 func (m mode) String() string { return m.name }

@@ -10,8 +10,10 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
 
+	"github.com/txidem/txidem-go/integration/harness/fixture"
 	"github.com/txidem/txidem-go/integration/harness/testdb"
 	"github.com/txidem/txidem-go/internal/pgproxy"
+	"github.com/txidem/txidem-go/migrations"
 )
 
 // start is what a delivery finds: its messages differ.
@@ -99,6 +101,9 @@ func together[T any](t *testing.T, items []T, name func(T) string, run func(*tes
 func (g group) run(t *testing.T, ran *extent) {
 	g.db = testdb.New(t)
 	g.direct = g.db.Pool(t, func(c *pgxpool.Config) { c.MaxConns = 3 })
+	if g.mode.promise == deadLettered {
+		require.NoError(t, fixture.ErrorOf(migrations.Apply(t.Context(), g.direct, withDeadLetters)))
+	}
 	points := newLine(t, g).exchange(t)
 	ran.exchanges.Add(1)
 	ran.messages.Add(int64(len(points)))

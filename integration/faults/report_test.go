@@ -15,6 +15,7 @@ const (
 	transactional = "effect in the transaction (Process, Wrap, Pipeline, GroupBy, WrapBatch, ClaimTx, RunSQL, ProcessResult, Replay)"
 	seenSet       = "effect outside it (WrapSeen), promised at least once"
 	underLease    = "effect under a lease (WrapLease, Lease), promised at least once"
+	deadLettered  = "effect or dead letter (Store.Put, Store.Retry, Store.Run)"
 )
 
 // The points of a delivery at which faults are injected: the columns of the report. For a WrapSeen delivery the look into
@@ -23,6 +24,15 @@ const (
 	atClaim   = "claim"
 	atHandler = "handler"
 	atCommit  = "commit"
+)
+
+// The further points of a dead letter. The handler of a retry has the three above.
+const (
+	atPut     = "put"
+	atMark    = "mark"
+	atPoll    = "poll"
+	atRenewal = "renewal"
+	atResult  = "result"
 )
 
 // report is what TestMain prints when the run is over.
