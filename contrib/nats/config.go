@@ -10,16 +10,21 @@ import (
 
 	"github.com/txidem/txidem-go/internal/consume"
 	"github.com/txidem/txidem-go/txidem"
+	"github.com/txidem/txidem-go/txidem/deadletter"
 )
 
 // DefaultTimeout bounds an attempt when [Config.Timeout] is zero.
 const DefaultTimeout = consume.DefaultTimeout
 
-// Config configures [Consume]. Only DeadLetter is required.
+// Config configures [Consume]. It needs either DeadLetter or DeadLetterStore.
 type Config struct {
 	// DeadLetter is the subject for messages that fail permanently, such as "dead.charges". It must belong to a stream other
-	// than the consumed one. Required.
+	// than the consumed one. Required, unless DeadLetterStore is set.
 	DeadLetter string
+
+	// DeadLetterStore keeps those messages in PostgreSQL instead, and Consume passes the letters that are marked for retry to
+	// the handler. They belong to the names of the stream and the consumer, so use a durable consumer. Optional.
+	DeadLetterStore *deadletter.Store
 
 	// Concurrency is how many handlers run concurrently. Each needs a connection from the Guard's pool, unless they share
 	// transactions through txidem.GroupBy. Default 1.
@@ -49,10 +54,8 @@ type Config struct {
 
 // policy validates the configuration and returns the policy for a consumer.
 func (c *Config) policy(source string) (*consume.Consumer, error) {
-	if slices.Contains(strings.Split(c.DeadLetter, "."), "") || strings.ContainsAny(c.DeadLetter, "*> \t\r\n") {
-		return nil, &txidem.ConfigError{
-			Field: "DeadLetter", Problem: fmt.Sprintf("is %q: name one subject, such as dead.charges", c.DeadLetter),
-		}
+	if err := c.validateDestination(); err != nil {
+		return nil, err
 	}
 	return consume.New(consume.Config{
 		Package:     "natstx",
@@ -64,5 +67,21 @@ func (c *Config) policy(source string) (*consume.Consumer, error) {
 		Logger:      cmp.Or(c.Logger, slog.Default()).With("consumer", source),
 		Health:      c.Health,
 		Observer:    c.Observer,
+
+		DeadLetterStore: c.DeadLetterStore,
 	})
+}
+
+func (c *Config) validateDestination() error {
+	switch {
+	case c.DeadLetterStore != nil && c.DeadLetter != "":
+		return consume.ErrTwoDestinations
+	case c.DeadLetterStore != nil:
+		return nil
+	case slices.Contains(strings.Split(c.DeadLetter, "."), ""), strings.ContainsAny(c.DeadLetter, "*> \t\r\n"):
+		problem := fmt.Sprintf("is %q: name one subject, such as dead.charges, or set DeadLetterStore instead", c.DeadLetter)
+		return &txidem.ConfigError{Field: "DeadLetter", Problem: problem}
+	default:
+		return nil
+	}
 }

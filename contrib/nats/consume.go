@@ -29,8 +29,8 @@ func JSON[M any](handle func(context.Context, M) error) Handler {
 	}, handle)
 }
 
-// Consume processes the consumer's messages until ctx ends. It first checks cfg, the consumer and the dead-letter stream, and
-// returns an error that says what to change.
+// Consume processes the consumer's messages until ctx ends. It first checks cfg, the consumer and the dead-letter stream or
+// table, and returns an error that says what to change.
 //
 // When ctx ends it stops fetching, waits for running handlers, releases the other messages and returns nil. Killing the
 // process instead is safe. It returns an error if the consumer is deleted or changed to unsafe settings, if the server denies
@@ -53,10 +53,10 @@ func Consume(
 		return err
 	}
 	api := newClient(js)
+	source := newSource(api, policy, info.Stream, info.Name)
 	c := &consumption{
-		api: api, policy: policy, handle: handle,
-		source:     newSource(api, policy, info.Stream, info.Name),
-		dead:       &destination{api: api, policy: policy, subject: cfg.DeadLetter, sourceName: info.Stream},
+		api: api, policy: policy, handle: handle, source: source,
+		dead:       &destination{api: api, policy: policy, subject: cfg.DeadLetter, source: source},
 		busy:       make(consume.Busy, policy.Concurrency),
 		pullsEnded: make(chan struct{}),
 	}
@@ -69,7 +69,7 @@ type consumption struct {
 	policy *consume.Consumer
 	handle Handler
 	source *source
-	dead   *destination
+	dead   *destination // unused with a DeadLetterStore
 
 	busy         consume.Busy
 	lastDelivery atomic.Uint64 // the consumer sequence of a recent message
@@ -81,6 +81,10 @@ type consumption struct {
 func (c *consumption) check(ctx context.Context) error {
 	if err := c.source.open(ctx); err != nil {
 		return err
+	}
+	if c.policy.DeadLetterStore != nil {
+		c.openStore(ctx)
+		return nil
 	}
 	return c.dead.open(ctx)
 }

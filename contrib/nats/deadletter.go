@@ -22,11 +22,11 @@ const (
 
 // destination is the dead-letter subject and its stream.
 type destination struct {
-	api        *client
-	policy     *consume.Consumer
-	subject    string
-	sourceName string
-	opened     bool
+	api     *client
+	policy  *consume.Consumer
+	subject string
+	source  *source
+	opened  bool
 
 	skipSettings, skipConsumers atomic.Bool // the user may not read them
 }
@@ -41,25 +41,11 @@ func (d *destination) open(ctx context.Context) error {
 	if dead != nil && dead.MaxAge > 0 {
 		d.policy.Log(ctx, slog.LevelWarn, fmt.Sprintf("stream %s deletes dead letters after MaxAge %s", dead.Name, dead.MaxAge))
 	}
-	source := d.readSource(ctx)
+	source := d.source.checkStream(ctx)
 	if dead == nil || source == nil {
 		return nil
 	}
 	return d.wrap(dead.Name, checkAgainstSource(dead, source, d.api.js.Conn().MaxPayload()))
-}
-
-// readSource returns the settings of the source stream, or nil if they cannot be read.
-func (d *destination) readSource(ctx context.Context) *jetstream.StreamConfig {
-	stream, err := d.api.stream(ctx, d.sourceName)
-	if err != nil {
-		warn(ctx, d.policy, "source stream not checked", err)
-		return nil
-	}
-	source := &stream.CachedInfo().Config
-	if source.MaxAge > 0 || evicts(source) {
-		d.policy.Log(ctx, slog.LevelWarn, "the source stream's limits also delete messages that are unread or waiting for a retry")
-	}
-	return source
 }
 
 // check verifies that a stream keeps dead letters. It returns the stream's settings, or nil if the user may not read them.
@@ -85,7 +71,7 @@ func (d *destination) find(ctx context.Context) (string, error) {
 		return "", fmt.Errorf("natstx: no stream has the DeadLetter subject %q: create one", d.subject)
 	case err != nil:
 		return "", fmt.Errorf("natstx: find the stream of the DeadLetter subject %q: %w", d.subject, err)
-	case name == d.sourceName:
+	case name == d.source.stream:
 		return "", d.wrap(name, errors.New("it is the consumed stream: use another one"))
 	default:
 		return name, nil

@@ -21,14 +21,14 @@ const ackFreshness = 250 * time.Millisecond
 
 var errRecreated = errors.New("the consumer has been re-created or recovered since the message was delivered")
 
-// message implements consume.Message.
+// message implements consume.Message and consume.Storable.
 type message struct {
 	*consumption
 	msg          jetstream.Msg
 	meta         *jetstream.MsgMetadata
 	from         *jetstream.ConsumerInfo // the consumer that delivered it
 	received     time.Time
-	deadLettered bool
+	deadLettered bool // Ack sends Term
 }
 
 func (m *message) receipt() consume.Receipt {

@@ -64,6 +64,20 @@ func (s *source) open(ctx context.Context) (err error) {
 	return nil
 }
 
+// checkStream warns about the stream's limits. It returns the stream's settings, or nil if they cannot be read.
+func (s *source) checkStream(ctx context.Context) *jetstream.StreamConfig {
+	stream, err := s.api.stream(ctx, s.stream)
+	if err != nil {
+		warn(ctx, s.policy, "source stream not checked", err)
+		return nil
+	}
+	settings := &stream.CachedInfo().Config
+	if settings.MaxAge > 0 || evicts(settings) {
+		s.policy.Log(ctx, slog.LevelWarn, "the source stream's limits also delete messages that are unread or waiting for a retry")
+	}
+	return settings
+}
+
 // lookUp returns a new handle, because Consumer.Info is not safe for concurrent use.
 func (s *source) lookUp(ctx context.Context) (jetstream.Consumer, error) {
 	return request(ctx, s.api, "CONSUMER.INFO."+s.stream+"."+s.name, func(ctx context.Context) (jetstream.Consumer, error) {

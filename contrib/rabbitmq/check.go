@@ -25,13 +25,19 @@ func (c *consumer) check(ctx context.Context) error {
 }
 
 func (c *consumer) checkBroker(ctx context.Context) error {
-	if _, err := c.consuming.await(ctx); err != nil {
+	conn, err := c.consuming.await(ctx)
+	if err != nil {
 		return err
 	}
 	if err := c.checkQueue(ctx, c.queue, c.checkSource); err != nil {
 		return err
 	}
-	if err := c.checkQueue(ctx, c.deadLetter, settings.checkDeadLetter); err != nil {
+	if c.policy.DeadLetterStore != nil {
+		err = c.openStore(conn.Config.Vhost)
+	} else {
+		err = c.checkQueue(ctx, c.deadLetter, settings.checkDeadLetter)
+	}
+	if err != nil {
 		return err
 	}
 	for _, ttl := range c.delays {

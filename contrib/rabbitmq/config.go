@@ -7,16 +7,21 @@ import (
 
 	"github.com/txidem/txidem-go/internal/consume"
 	"github.com/txidem/txidem-go/txidem"
+	"github.com/txidem/txidem-go/txidem/deadletter"
 )
 
 // DefaultTimeout bounds an attempt when [Config.Timeout] is zero.
 const DefaultTimeout = consume.DefaultTimeout
 
-// Config configures [Consume]. Only DeadLetter is required.
+// Config configures [Consume]. It needs either DeadLetter or DeadLetterStore.
 type Config struct {
 	// DeadLetter is the queue for messages that fail permanently, such as "charges.dead". It must exist and be durable.
-	// Required.
+	// Required, unless DeadLetterStore is set.
 	DeadLetter string
+
+	// DeadLetterStore keeps those messages in PostgreSQL instead, and Consume passes the letters that are marked for retry to
+	// the handler. Dead-lettering then publishes nothing. Default: none.
+	DeadLetterStore *deadletter.Store
 
 	// Concurrency is how many handlers run concurrently. Each needs a connection from the Guard's pool, unless they share
 	// transactions through txidem.GroupBy. The broker delivers one message per handler. Default 1.
@@ -48,9 +53,11 @@ type Config struct {
 // validate checks what is specific to RabbitMQ.
 func (c Config) validate(queue string) error {
 	switch {
-	case c.DeadLetter == "":
-		return &txidem.ConfigError{Field: "DeadLetter", Problem: "is empty: name a queue, such as charges.dead"}
-	case c.DeadLetter == queue:
+	case c.DeadLetter != "" && c.DeadLetterStore != nil:
+		return consume.ErrTwoDestinations
+	case c.DeadLetter == "" && c.DeadLetterStore == nil:
+		return &txidem.ConfigError{Field: "DeadLetter", Problem: "is empty: name a queue, such as charges.dead, or set DeadLetterStore"}
+	case c.DeadLetter != "" && c.DeadLetter == queue:
 		return &txidem.ConfigError{Field: "DeadLetter", Problem: "is the source queue: use a different one"}
 	case isDelayQueue(queue, c.DeadLetter):
 		return &txidem.ConfigError{Field: "DeadLetter", Problem: "is a delay queue: name another one"}
@@ -69,5 +76,6 @@ func (c Config) policy(queue string) (*consume.Consumer, error) {
 		Package: packageName, Info: txidem.ConsumerInfo{Broker: "rabbitmq", Source: queue},
 		Concurrency: c.Concurrency, Timeout: c.Timeout, GiveUpAfter: c.GiveUpAfter, Backoff: c.Backoff,
 		Logger: cmp.Or(c.Logger, slog.Default()).With("queue", queue), Health: c.Health, Observer: c.Observer,
+		DeadLetterStore: c.DeadLetterStore,
 	})
 }

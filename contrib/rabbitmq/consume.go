@@ -50,9 +50,10 @@ func Consume(
 type consumer struct {
 	policy     *consume.Consumer
 	queue      string
-	quorum     bool // the queue is known to be a quorum queue
-	unordered  bool // it is known not to have a single active consumer
-	deadLetter string
+	quorum     bool   // the queue is known to be a quorum queue
+	unordered  bool   // it is known not to have a single active consumer
+	deadLetter string // a queue; empty with a DeadLetterStore
+	source     string // of the letters in a DeadLetterStore
 	handle     Handler
 	delays     delays
 	consuming  link

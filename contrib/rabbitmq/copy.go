@@ -19,11 +19,21 @@ const (
 	HeaderQueue      = "txidem-queue"       // the queue from which it was consumed
 )
 
+// headerDeliveryMode has the original mode of a retry that was not persistent. It is added only with a DeadLetterStore, whose
+// letter must be the same before and after a retry.
+const headerDeliveryMode = "txidem-delivery-mode"
+
+// The headers in which a quorum queue counts deliveries.
+const (
+	deliveryCount = "x-delivery-count"
+	acquiredCount = "x-acquired-count"
+)
+
 // isBrokers reports whether the broker writes or interprets a header. CC and BCC would route the message to other queues too,
 // and x-death can make the broker drop a retry as a dead-letter cycle.
 func isBrokers(header string) bool {
 	switch header {
-	case "CC", "BCC", "x-death", "x-delivery-count", "x-acquired-count":
+	case "CC", "BCC", "x-death", deliveryCount, acquiredCount:
 		return true
 	default:
 		return strings.HasPrefix(header, "x-first-death-") || strings.HasPrefix(header, "x-last-death-")
@@ -59,28 +69,32 @@ func copyOf(msg amqp.Delivery) amqp.Publishing {
 	}
 }
 
-// restore returns a message from the queue with its original route, and the attempts that it has recorded. Handlers often
+// restore returns a message from the queue with its original route, and whether it was republished for this queue. Handlers often
 // copy headers to the messages that they publish, so restore ignores those of another queue, and removes the route from its own.
-func restore(msg amqp.Delivery, queue string) (_ amqp.Delivery, tries int) {
+func restore(msg amqp.Delivery, queue string) (_ amqp.Delivery, own bool) {
 	key, ok := msg.Headers[HeaderRoutingKey].(string)
 	if !ok {
-		return msg, 0
+		return msg, false
 	}
 	expiredIn, _ := msg.Headers["x-first-death-queue"].(string)
-	own := msg.Headers[HeaderQueue] == queue || msg.Exchange == "" && isDelayQueue(queue, expiredIn)
+	own = msg.Headers[HeaderQueue] == queue || msg.Exchange == "" && isDelayQueue(queue, expiredIn)
 	deadLetter := msg.Exchange == "" && msg.Headers[HeaderError] != nil // queue is a dead-letter queue
 	if own || deadLetter {
 		msg.RoutingKey = key
 		msg.Exchange, _ = msg.Headers[HeaderExchange].(string)
 	}
 	if !own {
-		return msg, 0
+		return msg, false
 	}
 	if from := msg.Headers[HeaderQueue]; from == nil || from == queue { // otherwise they describe a dead letter being read
 		delete(msg.Headers, HeaderExchange)
 		delete(msg.Headers, HeaderRoutingKey)
 	}
-	return msg, count(msg.Headers[HeaderTries])
+	if mode, ok := msg.Headers[headerDeliveryMode].(int16); ok {
+		msg.DeliveryMode = uint8(mode) //nolint:gosec // written from a uint8
+		delete(msg.Headers, headerDeliveryMode)
+	}
+	return msg, true
 }
 
 // unacked returns how often a quorum queue has delivered the message before; since RabbitMQ 4.3 that is x-acquired-count.
@@ -89,7 +103,7 @@ func unacked(msg amqp.Delivery) int {
 	if !msg.Redelivered {
 		return 0
 	}
-	return cmp.Or(count(msg.Headers["x-acquired-count"]), count(msg.Headers["x-delivery-count"]))
+	return cmp.Or(count(msg.Headers[acquiredCount]), count(msg.Headers[deliveryCount]))
 }
 
 // count reads a counter, limited so that sums cannot overflow.

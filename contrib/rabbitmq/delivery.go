@@ -12,10 +12,12 @@ import (
 	"github.com/txidem/txidem-go/txidem"
 )
 
-// delivery implements consume.Message. It never nacks: that redelivers at once, and spends a quorum queue's delivery limit.
+// delivery implements consume.Message and consume.Storable. It never nacks: that redelivers at once, and spends a quorum
+// queue's delivery limit.
 type delivery struct {
 	*session
 	msg       amqp.Delivery
+	own       bool          // it was republished for this queue
 	tries     int           // the attempts that had counted when the policy got the message
 	committed error         // the failure of a handler that may have committed part of its work; it must not run again
 	settled   chan struct{} // closed by Ack
@@ -25,10 +27,12 @@ type delivery struct {
 var errHeadersTooLarge = errors.New("the message's headers are too large to republish it: shorten them or raise frame_max")
 
 func newDelivery(s *session, msg amqp.Delivery) *delivery {
-	msg, tries := restore(msg, s.queue)
-	return &delivery{
-		session: s, msg: msg, tries: tries + unacked(msg), settled: make(chan struct{}), stranded: make(chan struct{}, 1),
+	msg, own := restore(msg, s.queue)
+	tries := unacked(msg)
+	if own {
+		tries += count(msg.Headers[HeaderTries])
 	}
+	return &delivery{session: s, msg: msg, own: own, tries: tries, settled: make(chan struct{}), stranded: make(chan struct{}, 1)}
 }
 
 func (d *delivery) attrs() []slog.Attr {
@@ -102,17 +106,27 @@ func (d *delivery) requeue(ctx context.Context, tries int, delay time.Duration) 
 	if d.frame.excess(msg, 0) == 0 {
 		return d.replace(ctx, func() error { return d.publish(ctx, d.queue, msg) })
 	}
-	return d.replace(ctx, func() error {
-		reported := d.policy.Receive(consume.Receipt{Attrs: d.attrs()})
-		defer reported.Close()
-		_, err := reported.DeadLetter(ctx, consume.Verdict{Err: txidem.Permanent(errHeadersTooLarge)}, d.DeadLetter)
-		return err
-	})
+	return d.replace(ctx, func() error { return d.deadLetterOversized(ctx) })
+}
+
+func (d *delivery) deadLetterOversized(ctx context.Context) (err error) {
+	reported := d.policy.Receive(consume.Receipt{Attrs: d.attrs()})
+	defer reported.Close()
+	v := consume.Verdict{Err: txidem.Permanent(errHeadersTooLarge)}
+	if d.policy.DeadLetterStore != nil {
+		_, err = reported.Store(ctx, v, d)
+	} else {
+		_, err = reported.DeadLetter(ctx, v, d.DeadLetter)
+	}
+	return err
 }
 
 func (d *delivery) retry(tries int) amqp.Publishing {
 	msg := copyOf(d.msg)
 	msg.Headers[HeaderTries] = int64(tries)
+	if d.policy.DeadLetterStore != nil && d.msg.DeliveryMode != amqp.Persistent {
+		msg.Headers[headerDeliveryMode] = int16(d.msg.DeliveryMode)
+	}
 	return msg
 }
 

@@ -58,7 +58,7 @@ func fieldText(field any) (values []string) {
 	case time.Time:
 		return []string{v.UTC().Format(time.RFC3339)}
 	case amqp.Decimal:
-		return []string{fmt.Sprintf("%de-%d", v.Value, v.Scale)}
+		return []string{fmt.Sprintf(decimalFormat, v.Value, v.Scale)}
 	default:
 		return []string{fmt.Sprint(v)}
 	}

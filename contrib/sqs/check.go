@@ -39,10 +39,14 @@ func (c *consumer) check(ctx context.Context) (err error) {
 	if problem := c.sourceProblem(); problem != "" {
 		return fmt.Errorf("sqstx: queue %s has %s", c.queue, problem)
 	}
-	if c.deadLetter == "" {
+	switch {
+	case c.policy.DeadLetterStore != nil:
+		return nil
+	case c.deadLetter == "":
 		return c.checkRedriveTarget(ctx)
+	default:
+		return c.checkDeadLetter(ctx)
 	}
-	return c.checkDeadLetter(ctx)
 }
 
 func (c *consumer) sourceProblem() string {
@@ -53,8 +57,8 @@ func (c *consumer) sourceProblem() string {
 	case s.maxReceives > 0 && s.maxReceives < c.policy.GiveUpAfter:
 		return fmt.Sprintf("maxReceiveCount %d in its redrive policy, which moves messages without a reason: raise it to "+
 			"GiveUpAfter (%d) or more", s.maxReceives, c.policy.GiveUpAfter)
-	case c.deadLetter == "" && s.redriveTarget == "":
-		return "no redrive policy: give it one, or name a queue in Config.DeadLetter"
+	case c.deadLetter == "" && s.redriveTarget == "" && c.policy.DeadLetterStore == nil:
+		return "no redrive policy: give it one, or name a queue in Config.DeadLetter, or set Config.DeadLetterStore"
 	default:
 		return ""
 	}

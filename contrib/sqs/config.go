@@ -7,6 +7,7 @@ import (
 
 	"github.com/txidem/txidem-go/internal/consume"
 	"github.com/txidem/txidem-go/txidem"
+	"github.com/txidem/txidem-go/txidem/deadletter"
 )
 
 // DefaultTimeout bounds an attempt when [Config.Timeout] is zero.
@@ -15,8 +16,13 @@ const DefaultTimeout = consume.DefaultTimeout
 // Config configures [Consume]. A queue with a redrive policy needs none of it.
 type Config struct {
 	// DeadLetter is the URL of the standard or FIFO queue for messages that fail permanently. Default: the dead-letter queue
-	// of the redrive policy.
+	// of the redrive policy, unless DeadLetterStore is set.
 	DeadLetter string
+
+	// DeadLetterStore keeps those messages in PostgreSQL instead, and Consume passes the letters that are marked for retry to
+	// the handler. The queue then needs no redrive policy. If it has one, that still limits GiveUpAfter, and SQS still moves
+	// messages that exceed maxReceiveCount. Optional.
+	DeadLetterStore *deadletter.Store
 
 	// Concurrency is how many handlers run concurrently. Each needs a connection from the Guard's pool, unless they share
 	// transactions through txidem.GroupBy. Default 1.
@@ -50,5 +56,6 @@ func (c *Config) policy(queue string) consume.Config {
 		Package: "sqstx", Info: txidem.ConsumerInfo{Broker: "sqs", Source: queue},
 		Concurrency: c.Concurrency, Timeout: c.Timeout, GiveUpAfter: c.GiveUpAfter, Backoff: c.Backoff,
 		Logger: cmp.Or(c.Logger, slog.Default()).With("queue", queue), Health: c.Health, Observer: c.Observer,
+		DeadLetterStore: c.DeadLetterStore,
 	}
 }

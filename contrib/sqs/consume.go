@@ -16,8 +16,8 @@ import (
 type Handler func(context.Context, types.Message) error
 
 // Consume processes the messages of the queue with the given URL until ctx ends. It first checks cfg, which may be nil, and
-// the settings of the queue and its dead-letter queue. It also returns an error if the queue is deleted, its KMS key is
-// unusable, or SQS denies receiving or deleting. Other failures to receive are logged and retried.
+// the settings of the queue and its dead-letter queue or table. It also returns an error if the queue is deleted, its KMS key
+// is unusable, or SQS denies receiving or deleting. Other failures to receive are logged and retried.
 //
 // When ctx ends, Consume waits for running handlers and long polls, releases the other messages, and returns nil. A long poll
 // takes the queue's ReceiveMessageWaitTimeSeconds, or 5 seconds if that is 0. Killing the process instead loses nothing.
@@ -28,12 +28,16 @@ func Consume(ctx context.Context, client *sqs.Client, queue string, handle Handl
 		panic("sqstx: Consume needs a handler")
 	}
 	cfg = cmp.Or(cfg, &Config{})
+	if cfg.DeadLetter != "" && cfg.DeadLetterStore != nil {
+		return consume.ErrTwoDestinations
+	}
 	policy, err := consume.New(cfg.policy(queue))
 	if err != nil {
 		return err
 	}
 	c := &consumer{policy: policy, client: client, queue: queue, deadLetter: cfg.DeadLetter, handle: handle}
 	c.hidings = c.newHidings()
+	policy.Letters = consume.Letters{Sources: func() []string { return []string{c.letterSource()} }, Handle: c.retryLetter}
 	return policy.Run(ctx, c.check, c.run)
 }
 
@@ -41,7 +45,7 @@ func Consume(ctx context.Context, client *sqs.Client, queue string, handle Handl
 type consumer struct {
 	policy            *consume.Consumer
 	client            *sqs.Client
-	queue, deadLetter string // URLs
+	queue, deadLetter string // URLs; deadLetter is empty with a DeadLetterStore
 	source            settings
 	handle            Handler
 	hidings           *consume.Batcher[hiding, bool]

@@ -79,7 +79,7 @@ func (m *message) letter() *sqs.SendMessageInput {
 	}
 	if trace, ok := m.raw.Attributes[traceHeader]; ok {
 		letter.MessageSystemAttributes = map[string]types.MessageSystemAttributeValue{
-			traceHeader: {DataType: aws.String("String"), StringValue: &trace},
+			traceHeader: {DataType: aws.String(stringType), StringValue: &trace},
 		}
 	}
 	if isFIFO(m.deadLetter) {
@@ -91,5 +91,5 @@ func (m *message) letter() *sqs.SendMessageInput {
 }
 
 func text(value string) types.MessageAttributeValue {
-	return types.MessageAttributeValue{DataType: aws.String("String"), StringValue: &value}
+	return types.MessageAttributeValue{DataType: aws.String(stringType), StringValue: &value}
 }

@@ -28,7 +28,11 @@ func open(msg types.Message) ([]byte, txidem.Headers, error) {
 		headers.Set(systemPrefix+name, value)
 	}
 	for name, value := range msg.MessageAttributes {
-		headers.Set(name, aws.ToString(value.StringValue)+string(value.BinaryValue)) // only one is set
+		headers.Set(name, attributeText(value))
 	}
 	return []byte(aws.ToString(msg.Body)), headers, nil
+}
+
+func attributeText(value types.MessageAttributeValue) string {
+	return aws.ToString(value.StringValue) + string(value.BinaryValue) // only one is set
 }

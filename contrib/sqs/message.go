@@ -26,7 +26,7 @@ const (
 	traceHeader      = string(types.MessageSystemAttributeNameAWSTraceHeader)
 )
 
-// message is one delivery. It implements consume.Message.
+// message is one delivery. It implements consume.Message and consume.Storable.
 type message struct {
 	*lane
 	raw      types.Message // never modified
@@ -39,7 +39,11 @@ func (m *message) receipt() consume.Receipt {
 	if err != nil || m.moved() {
 		attempt = 1
 	}
-	return consume.Receipt{Attempt: attempt, Attrs: []slog.Attr{m.idAttr(), slog.String("deadLetter", m.deadLetter)}}
+	attrs := []slog.Attr{m.idAttr(), slog.String("deadLetter", m.deadLetter)}
+	if m.deadLetter == "" {
+		attrs = attrs[:1]
+	}
+	return consume.Receipt{Attempt: attempt, Attrs: attrs}
 }
 
 func (m *message) idAttr() slog.Attr { return slog.String("message", aws.ToString(m.raw.MessageId)) }
@@ -53,11 +57,16 @@ func (m *message) moved() bool {
 
 // Handle passes the handler its own copy of the message.
 func (m *message) Handle(ctx context.Context) error {
-	msg := clone(m.raw)
-	restoreOrigin(&msg)
-	err := m.handle(ctx, msg)
+	err := m.handle(ctx, m.original())
 	m.endedTx = errors.Is(err, handlertx.ErrEnded)
 	return err
+}
+
+// original returns a copy of the message with its first identity.
+func (m *message) original() types.Message {
+	msg := clone(m.raw)
+	restoreOrigin(&msg)
+	return msg
 }
 
 func clone(msg types.Message) types.Message {

@@ -36,10 +36,14 @@ func (q policyQueue) Publish(messages []suite.Raw) {
 func (q policyQueue) Consume(ctx context.Context, handle suite.Handler, o suite.Options) error {
 	// Ending the open pull requests with the test saves waiting for them.
 	context.AfterFunc(q.t.Context(), func() { _ = q.js.DeleteConsumer(context.Background(), "CHARGES", "ledger") })
-	return natstx.Consume(ctx, q.js, q.consumer, natstx.JSON(handle), &natstx.Config{
-		DeadLetter: "dead.charges", Concurrency: o.Concurrency, GiveUpAfter: o.GiveUpAfter, Logger: o.Logger,
+	cfg := &natstx.Config{
+		DeadLetterStore: o.DeadLetterStore, Concurrency: o.Concurrency, GiveUpAfter: o.GiveUpAfter, Logger: o.Logger,
 		Backoff: o.Backoff, Health: o.Health, Observer: o.Observer,
-	})
+	}
+	if o.DeadLetterStore == nil {
+		cfg.DeadLetter = "dead.charges"
+	}
+	return natstx.Consume(ctx, q.js, q.consumer, natstx.JSON(handle), cfg)
 }
 
 func (q policyQueue) Left() int {

@@ -12,6 +12,7 @@ import (
 	rabbitmqtx "github.com/txidem/txidem-go/contrib/rabbitmq"
 	"github.com/txidem/txidem-go/integration/contrib/brokers/internal/suite"
 	"github.com/txidem/txidem-go/integration/harness/await"
+	"github.com/txidem/txidem-go/txidem"
 )
 
 func TestPolicy(t *testing.T) {
@@ -26,7 +27,7 @@ func TestPolicy(t *testing.T) {
 type policyQueue struct {
 	*queue
 	published int
-	succeeded atomic.Int64
+	settled   atomic.Int64 // by a success, or by a letter in a store
 	letters   []amqp.Delivery
 	deleted   bool
 }
@@ -61,20 +62,40 @@ func (q *policyQueue) Publish(messages []suite.Raw) {
 }
 
 func (q *policyQueue) Consume(ctx context.Context, handle suite.Handler, o suite.Options) error {
-	counting := func(ctx context.Context, p suite.Payment) error {
-		err := handle(ctx, p)
-		if err == nil {
-			q.succeeded.Add(1)
+	decoding := rabbitmqtx.JSON(handle)
+	counting := func(ctx context.Context, msg amqp.Delivery) error {
+		err := decoding(ctx, msg)
+		if err == nil && msg.DeliveryTag != 0 { // the retry of a stored letter has no tag
+			q.settled.Add(1)
 		}
 		return err
 	}
-	return rabbitmqtx.Consume(ctx, q.dial, q.name, rabbitmqtx.JSON(counting), &rabbitmqtx.Config{
+	cfg := &rabbitmqtx.Config{
 		DeadLetter: q.dead(), Concurrency: o.Concurrency, GiveUpAfter: o.GiveUpAfter, Logger: o.Logger,
 		Backoff: o.Backoff, Health: o.Health, Observer: o.Observer,
-	})
+	}
+	if o.DeadLetterStore != nil {
+		cfg.DeadLetter, cfg.DeadLetterStore, cfg.Observer = "", o.DeadLetterStore, storeCounter{&q.settled, o.Observer}
+	}
+	return rabbitmqtx.Consume(ctx, q.dial, q.name, counting, cfg)
 }
 
-func (q *policyQueue) Left() int { return q.published - int(q.succeeded.Load()) - len(q.DeadLetters()) }
+// storeCounter counts the messages that become letters in a store.
+type storeCounter struct {
+	stored *atomic.Int64
+	next   txidem.ConsumerObserver
+}
+
+func (c storeCounter) ObserveConsumer(ctx context.Context, e txidem.ConsumerEvent) {
+	if c.next != nil {
+		c.next.ObserveConsumer(ctx, e)
+	}
+	if e.Kind == txidem.MessageDeadLettered {
+		c.stored.Add(1)
+	}
+}
+
+func (q *policyQueue) Left() int { return q.published - int(q.settled.Load()) - len(q.DeadLetters()) }
 
 func (q *policyQueue) DeadLetters() []suite.Letter {
 	for {

@@ -52,7 +52,7 @@ func (q *policyQueue) Publish(messages []suite.Raw) {
 
 func (q *policyQueue) Consume(ctx context.Context, handle suite.Handler, o suite.Options) error {
 	return sqstx.Consume(ctx, q.adapter, q.url, sqstx.JSON(handle), &sqstx.Config{
-		Concurrency: o.Concurrency, GiveUpAfter: o.GiveUpAfter, Backoff: o.Backoff,
+		DeadLetterStore: o.DeadLetterStore, Concurrency: o.Concurrency, GiveUpAfter: o.GiveUpAfter, Backoff: o.Backoff,
 		Logger: o.Logger, Health: o.Health, Observer: o.Observer,
 	})
 }
