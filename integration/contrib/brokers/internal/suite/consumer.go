@@ -42,7 +42,7 @@ func (w *world) consume(handle Handler) *consumer {
 	c.stop = background.Run(w.t, func(ctx context.Context) error {
 		defer c.ended.Store(true)
 		return w.Consume(ctx, c.counting(handle), Options{
-			Concurrency: concurrency, GiveUpAfter: giveUpAfter, Backoff: w.backoff,
+			Concurrency: w.concurrency, GiveUpAfter: giveUpAfter, Backoff: w.backoff, DeadLetterStore: w.store,
 			Logger: slog.New(slog.NewTextHandler(c, nil)), Health: &c.health, Observer: c,
 		})
 	})

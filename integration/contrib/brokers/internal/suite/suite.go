@@ -21,7 +21,8 @@ type Queue interface {
 	// Consume calls the adapter's Consume with its JSON(handle).
 	Consume(ctx context.Context, handle Handler, o Options) error
 
-	// Left returns how many messages are not settled: waiting, delayed or unacked.
+	// Left returns how many messages are not settled: waiting, delayed or unacked. A message that was acked after its letter
+	// went to Options.DeadLetterStore is settled, and the retry of that letter changes nothing.
 	Left() int
 
 	// DeadLetters returns the dead letters that were not sent back, without removing them.
@@ -89,6 +90,12 @@ func Run(t *testing.T, b Broker) {
 		"Reasons":                  reasons,
 		"Payloads":                 payloads,
 		"RoundTrips":               roundTrips,
+		"Store/Retry":              storeRetry,
+		"Store/Causes":             storeCauses,
+		"Store/Unavailable":        storeUnavailable,
+		"Store/TooLarge":           storeTooLarge,
+		"Store/TableMissing":       storeTableMissing,
+		"Store/OneConnection":      storeOneConnection,
 		"SourceMissing":            sourceMissing,
 		"SourceDeleted":            sourceDeleted,
 	} {

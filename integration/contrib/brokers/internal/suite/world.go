@@ -12,6 +12,7 @@ import (
 	"github.com/txidem/txidem-go/integration/harness/testdb"
 	"github.com/txidem/txidem-go/migrations"
 	"github.com/txidem/txidem-go/txidem"
+	"github.com/txidem/txidem-go/txidem/deadletter"
 )
 
 // world is one scenario's queue and database.
@@ -22,6 +23,9 @@ type world struct {
 	pool    *pgxpool.Pool
 	handle  Handler
 	backoff txidem.Backoff
+
+	concurrency int
+	store       *deadletter.Store // nil selects the queue's dead-letter destination
 }
 
 func newWorld(t *testing.T, b Broker) *world {
@@ -36,7 +40,7 @@ func newWorldOn(t *testing.T, b Broker, pool *pgxpool.Pool, retry txidem.RetryPo
 	guard, err := txidem.New(pool, &txidem.Config{Consumer: "suite", Table: recordTable, RequireID: true, Retry: retry})
 	require.NoError(t, err)
 	w := &world{
-		Queue: b.NewQueue(t), t: t, ordered: b.Ordered, pool: pool,
+		Queue: b.NewQueue(t), t: t, ordered: b.Ordered, pool: pool, concurrency: concurrency,
 		handle: txidem.Wrap(guard, func(p Payment) string { return p.ID }, book),
 	}
 	if testing.Short() {
