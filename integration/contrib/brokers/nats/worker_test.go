@@ -34,7 +34,9 @@ type worker struct {
 func (q *queue) start(js jetstream.JetStream, consumer jetstream.Consumer, handle natstx.Handler, cfg natstx.Config) *worker {
 	q.t.Helper()
 	w := &worker{t: q.t, ended: make(chan error, 1)}
-	cfg.DeadLetter = cmp.Or(cfg.DeadLetter, "dead.charges")
+	if cfg.DeadLetterStore == nil {
+		cfg.DeadLetter = cmp.Or(cfg.DeadLetter, "dead.charges")
+	}
 	cfg.Logger = slog.New(slog.NewTextHandler(w, nil))
 	w.stop = background.Run(q.t, func(ctx context.Context) error {
 		err := natstx.Consume(ctx, js, consumer, handle, &cfg)

@@ -100,7 +100,9 @@ func (q *queue) publishTo(exchange, key string, msg amqp.Publishing) {
 // consume runs the adapter until stop is called, which returns what Consume does. cfg may be empty.
 func (q *queue) consume(handle rabbitmqtx.Handler, cfg rabbitmqtx.Config) (stop func() error) {
 	q.t.Helper()
-	cfg.DeadLetter = q.dead()
+	if cfg.DeadLetterStore == nil {
+		cfg.DeadLetter = q.dead()
+	}
 	cfg.Backoff = cmp.Or(cfg.Backoff, txidem.Backoff{Initial: 10 * time.Millisecond, Max: time.Second})
 	cfg.Logger = slog.New(slog.NewTextHandler(&q.log, nil))
 	return background.Run(q.t, func(ctx context.Context) error {

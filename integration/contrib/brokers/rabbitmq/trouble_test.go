@@ -22,6 +22,7 @@ func TestTrouble(t *testing.T) {
 	server := rabbitserver.Start(t)
 	t.Run("Alarm", func(t *testing.T) { testAlarm(newQueue(t, server)) })
 	t.Run("AlarmAfterCrash", func(t *testing.T) { testAlarmAfterCrash(newQueue(t, server)) })
+	t.Run("AlarmWithStore", func(t *testing.T) { testAlarmWithStore(newQueue(t, server)) })
 	t.Run("LongPause", func(t *testing.T) { testLongPause(newQueue(t, server)) })
 	t.Run("ConsumerTimeout", func(t *testing.T) { testConsumerTimeout(newQueue(t, server)) })
 }
@@ -85,6 +86,25 @@ func testAlarmAfterCrash(q *queue) {
 	require.NoError(q.t, stop())
 	require.Contains(q.t, q.log.String(), "low on memory")
 	await.Until(q.t, "the failed messages in the queue", func() bool { return q.state(q.name).Messages == 2 })
+}
+
+// With a store, a dead letter and its retry need no publish, even for a message that was redelivered.
+func testAlarmWithStore(q *queue) {
+	q.t.Helper()
+	box := newLetterbox(q.t)
+	q.publish("redelivered")
+	q.lose()
+	q.publish("new")
+	q.server.Control("set_vm_memory_high_watermark", "absolute", "1")
+	defer q.server.Control("set_vm_memory_high_watermark", "0.9")
+	handle, _ := script(errRefused, errRefused, nil, nil)
+	stop := q.consume(handle, rabbitmqtx.Config{DeadLetterStore: box.store})
+	box.await(2)
+	box.retry()
+	box.await(0)
+	require.NoError(q.t, stop())
+	require.Contains(q.t, q.log.String(), "low on memory")
+	q.empty()
 }
 
 // The message of a handler that hangs, whatever its context says, goes to somebody else after the broker's consumer_timeout.

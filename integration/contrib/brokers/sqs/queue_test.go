@@ -144,7 +144,7 @@ func (q *queue) delete(url string, msg types.Message) {
 // consume runs the adapter until stop is called, which returns what Consume does. cfg may be empty.
 func (q *queue) consume(handle sqstx.Handler, cfg sqstx.Config) (stop func() error) {
 	q.t.Helper()
-	if cfg.DeadLetter == "" && q.attributes(q.url)["RedrivePolicy"] == "" {
+	if cfg.DeadLetter == "" && cfg.DeadLetterStore == nil && q.attributes(q.url)["RedrivePolicy"] == "" {
 		cfg.DeadLetter = q.dead
 	}
 	cfg.Logger = slog.New(slog.NewTextHandler(&q.logs, nil))
