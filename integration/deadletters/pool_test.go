@@ -77,6 +77,32 @@ func TestStricterSessionDefaults(t *testing.T) {
 	}))
 }
 
+// settingsProbe collects the settings within the Store's transactions, where no handler runs.
+type settingsProbe struct{ found map[string]bool }
+
+func (p *settingsProbe) TraceQueryStart(ctx context.Context, conn *pgx.Conn, _ pgx.TraceQueryStartData) context.Context {
+	if conn.PgConn().TxStatus() == 'T' {
+		const query = `SELECT current_setting('plan_cache_mode') || ' ' || current_setting('idle_in_transaction_session_timeout')`
+		if result := conn.PgConn().ExecParams(ctx, query, nil, nil, nil, nil).Read(); result.Err == nil {
+			p.found[string(result.Rows[0][0])] = true
+		}
+	}
+	return ctx
+}
+
+func (*settingsProbe) TraceQueryEnd(context.Context, *pgx.Conn, pgx.TraceQueryEndData) {}
+
+// A plan cached while the table was empty makes Retry quadratic, and a frozen process would keep its row locks.
+func TestTransactionsReplanAndLimitIdleTime(t *testing.T) {
+	t.Parallel()
+	probe := &settingsProbe{}
+	w := newWorld(t, oneConnection, func(c *pgxpool.Config) { c.ConnConfig.Tracer, probe.found = probe, map[string]bool{} })
+	clear(probe.found)
+	w.retry(all)
+	w.list(all)
+	assert.Equal(t, map[string]bool{"force_custom_plan 30s": true}, probe.found)
+}
+
 // With one connection, the first process cannot renew its lease, and a second takes the letter while the handler runs.
 func TestLostLeaseDoesNotDoubleTheEffect(t *testing.T) {
 	t.Parallel()

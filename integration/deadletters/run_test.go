@@ -9,6 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
@@ -126,6 +128,49 @@ func TestOutageAndConcurrentDeliveryKeepTheMark(t *testing.T) {
 		w.awaitNoneMarked()
 		w.requireEffects(1)
 	}
+}
+
+func TestSystemFailureIsRepeatedTenTimes(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	w.put(letter(1))
+	w.retry(all)
+	var calls atomic.Int64
+	run(t, w.newStore(deadletter.Config{Consumer: "ledger", Lease: time.Millisecond}), func(context.Context, deadletter.Letter) error {
+		calls.Add(1)
+		return &pgconn.PgError{Severity: "ERROR", Code: "53100", Message: "disk full"}
+	})
+	w.awaitNoneMarked()
+	assert.EqualValues(t, 10, calls.Load())
+	assert.Contains(t, w.only().Error, "disk full")
+}
+
+func TestHalfCommittedMessageIsNotDeletedAsADuplicate(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	w.put(letter(1))
+	w.retry(all)
+	stop := run(t, w.store, func(ctx context.Context, l deadletter.Letter) error {
+		_, err := w.guard.Process(ctx, l.MessageID, func(ctx context.Context, tx pgx.Tx) error {
+			_, err := tx.Conn().Exec(ctx, `COMMIT`)
+			return err
+		})
+		return err
+	})
+	w.awaitNoneMarked()
+	stop()
+	require.Equal(t, deadletter.CauseCommitted, w.only().Cause)
+
+	run(t, w.store, w.book())
+	w.retry(all)
+	w.awaitNoneMarked()
+	require.Contains(t, w.only().Error, "only part of its work")
+
+	require.NoError(t, w.guard.Forget(t.Context(), "m1"))
+	w.retry(all)
+	w.awaitNoneMarked()
+	w.requireEffects(1)
+	assert.Empty(t, w.list(all))
 }
 
 func TestMarkDuringAFailingRetryIsKept(t *testing.T) {

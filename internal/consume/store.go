@@ -43,6 +43,9 @@ func (d *Delivery) Store(ctx context.Context, v Verdict, m Storable) (Verdict, e
 			l.Ref = cmp.Or(d.MessageID, d.randomRef)
 		}
 		l.MessageID, l.Cause, l.Error, l.Attempts = d.MessageID, causeOf(v.Err), v.Err.Error(), d.attempt
+		if v.Committed {
+			l.Cause = deadletter.CauseCommitted
+		}
 		return d.c.DeadLetterStore.Put(ctx, l)
 	})
 }

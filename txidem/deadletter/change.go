@@ -18,7 +18,7 @@ const changeSQL = `WITH batch AS (SELECT id FROM %[1]s WHERE %[3]s AND id <= @ne
 SELECT (SELECT coalesce(max(id), 0) FROM %[1]s), (SELECT coalesce(max(id), 0) FROM batch), (SELECT count(*) FROM changed)`
 
 // Retry marks the matching letters for [Store.Run], and returns their number, including those that were already marked. It does
-// not wait for the retries. A letter whose retry is in progress gets another if that one fails.
+// not wait for the retries.
 //
 // Letters stored after the call began are left alone. It commits in batches: after an error, the count covers the batches that
 // are known to have committed.
@@ -44,7 +44,7 @@ func (s *Store) change(ctx context.Context, f Filter, action string) (total int6
 	for total < limit {
 		var newest, last, changed int64
 		args["newest"], args["limit"] = bound, min(limit-total, batchSize)
-		err := s.write(ctx, func(q dbconn.Querier) error { return q.Row(ctx, statement, args).Scan(&newest, &last, &changed) })
+		err := s.transact(ctx, writing, func(q dbconn.Querier) error { return q.Row(ctx, statement, args).Scan(&newest, &last, &changed) })
 		if err != nil || last == 0 {
 			return total, err
 		}

@@ -9,6 +9,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/txidem/txidem-go/internal/dbconn"
+	"github.com/txidem/txidem-go/internal/handlertx"
 	"github.com/txidem/txidem-go/internal/retry"
 )
 
@@ -16,9 +17,6 @@ import (
 //
 // Leases only avoid wasted work, so they have no fencing token. If two processes retry one letter, the claim lets one of them take
 // effect. Either may then delete the letter, or leave it with its own error.
-
-// statementTimeout keeps Run from hanging on a server that has stopped responding.
-const statementTimeout = 30 * time.Second
 
 // renewals is how often a lease is renewed within its duration.
 const renewals = 3
@@ -35,13 +33,12 @@ RETURNING ` + summaryColumns + `, ` + contentColumns
 
 	renewSQL = `UPDATE %[1]s SET retry_at = now() + @delay * interval '1 millisecond' WHERE id = @id AND retry_at IS NOT NULL`
 
-	postponeSQL = `UPDATE %[1]s SET retry_at = now() + @delay * interval '1 millisecond', retry_starts = greatest(retry_starts - 1, 0),
-  error = @error, error_pattern = @error_pattern
-WHERE id = @id AND retry_at IS NOT NULL`
+	postponeSQL = `UPDATE %[1]s SET retry_at = now() + @delay * interval '1 millisecond', retry_starts = greatest(retry_starts - 1, 0)
+WHERE id = @id`
 
 	// In failSQL, retry_starts is 0 if the letter was marked again during the attempt.
 	failSQL = `UPDATE %[1]s SET retry_at = CASE WHEN retry_starts = 0 THEN now() END, attempts = attempts + 1, last_failed_at = now(),
-  error = @error, error_pattern = @error_pattern
+  error = @error, error_pattern = @error_pattern, cause = CASE WHEN @committed THEN '` + string(CauseCommitted) + `' ELSE cause END
 WHERE id = @id`
 
 	removeSQL = `DELETE FROM %[1]s WHERE id = @id`
@@ -56,11 +53,11 @@ type lease struct {
 
 // take leases a letter that is due. It returns nil if there is none, or after an error.
 func (s *Store) take(ctx context.Context, sources []string) (*lease, error) {
-	ctx, cancel := context.WithTimeout(ctx, statementTimeout)
+	ctx, cancel := context.WithTimeout(ctx, stallTimeout)
 	defer cancel()
 	held := &lease{s: s}
 	args := pgx.NamedArgs{"consumer": s.cfg.Consumer, "sources": sources, "delay": s.cfg.Lease.Milliseconds()}
-	err := s.write(ctx, func(q dbconn.Querier) (err error) {
+	err := s.transact(ctx, writing, func(q dbconn.Querier) (err error) {
 		held.letter, held.starts, err = scanLetter(q.Row(ctx, s.sql(takeSQL), args))
 		return err
 	})
@@ -90,15 +87,14 @@ func (l *lease) during(ctx context.Context, f func() error) error {
 
 func (l *lease) remove(ctx context.Context) error { return l.end(ctx, removeSQL, pgx.NamedArgs{}) }
 
-func (l *lease) fail(ctx context.Context, text string) error {
-	return l.end(ctx, failSQL, pgx.NamedArgs{"error": storable(text, maxError), "error_pattern": pattern(text)})
+func (l *lease) fail(ctx context.Context, failure error) error {
+	text, committed := failure.Error(), errors.Is(failure, handlertx.ErrEnded)
+	return l.end(ctx, failSQL, pgx.NamedArgs{"error": storable(text, maxError), "error_pattern": pattern(text), "committed": committed})
 }
 
 // postpone leaves the letter marked, and does not count the attempt.
-func (l *lease) postpone(ctx context.Context, text string, delay time.Duration) error {
-	return l.end(ctx, postponeSQL, pgx.NamedArgs{
-		"error": storable(text, maxError), "error_pattern": pattern(text), "delay": delay.Milliseconds(),
-	})
+func (l *lease) postpone(ctx context.Context, delay time.Duration) error {
+	return l.end(ctx, postponeSQL, pgx.NamedArgs{"delay": delay.Milliseconds()})
 }
 
 // end records the result of the retry. It outlives ctx by dbconn.CleanupTimeout. If it fails, the lease expires.
@@ -110,8 +106,8 @@ func (l *lease) end(ctx context.Context, statement string, args pgx.NamedArgs) e
 }
 
 func (l *lease) update(ctx context.Context, statement string, args pgx.NamedArgs) error {
-	ctx, cancel := context.WithTimeout(ctx, statementTimeout)
+	ctx, cancel := context.WithTimeout(ctx, stallTimeout)
 	defer cancel()
 	args["id"] = l.letter.ID
-	return l.s.write(ctx, func(q dbconn.Querier) error { return q.Run(ctx, l.s.sql(statement), args) })
+	return l.s.transact(ctx, writing, func(q dbconn.Querier) error { return q.Run(ctx, l.s.sql(statement), args) })
 }

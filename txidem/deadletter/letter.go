@@ -29,7 +29,7 @@ type Letter struct {
 	MessageID string
 	Error     string
 
-	Cause    txidem.Cause // why the message was dead-lettered; a retry does not change it
+	Cause    txidem.Cause // why the message was dead-lettered; a retry can only change it to CauseCommitted
 	Attempts int          // each failed retry adds one
 
 	// The Store sets the remaining fields, and [Store.Put] ignores them.
@@ -41,6 +41,10 @@ type Letter struct {
 	LastFailedAt time.Time
 	Marked       bool // it is waiting for a retry, or in one
 }
+
+// CauseCommitted marks a message whose handler ended the transaction by itself (txidem.ErrTxControl), so that its record may exist
+// with only part of the effect. A retry that finds the record keeps the letter, instead of deleting it as a duplicate.
+const CauseCommitted txidem.Cause = "committed"
 
 // Field is a header or a property.
 type Field struct {

@@ -42,7 +42,7 @@ func collect[T Letter | Group](
 	if err := f.validate(); err != nil {
 		return nil, err
 	}
-	err = s.pool.Read(ctx, func(q dbconn.Querier) error {
+	err = s.transact(ctx, reading, func(q dbconn.Querier) error {
 		all = nil
 		return q.Each(ctx, query, []any{args}, func(row dbconn.Row) error {
 			one, err := scan(row)

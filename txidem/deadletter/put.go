@@ -25,12 +25,13 @@ const putSQL = `INSERT INTO %[1]s AS stored
 VALUES (@consumer, @source,
   coalesce(nullif(@message_id, ''), (SELECT message_id FROM %[1]s WHERE digest = @digest LIMIT 1), ''),
   @cause, @error, @error_pattern, @attempts, @digest, @size, @ref, @key, @headers, @properties, @body)
-ON CONFLICT (digest, message_id) DO UPDATE SET attempts = stored.attempts`
+ON CONFLICT (digest, message_id) DO UPDATE
+SET cause = CASE WHEN excluded.cause = '` + string(CauseCommitted) + `' THEN excluded.cause ELSE stored.cause END`
 
 // Put stores a letter. Ack the message only if it returns nil, which is after the commit and its synchronous replication.
 //
-// Put is idempotent: it changes nothing if the consumer has a letter with the same Source, Ref and content. A letter with another
-// Key, Headers, Properties, Body or known MessageID is a different message, whose Ref the broker has reused, and is stored too.
+// Put is idempotent: if the consumer has a letter with the same Source, Ref and content, that one stays. A letter with another Key,
+// Headers, Properties or Body, or with a MessageID that the first lacks, is stored too, because a broker can reuse a Ref.
 func (s *Store) Put(ctx context.Context, l Letter) error {
 	if err := s.needConsumer(); err != nil {
 		return err
@@ -38,7 +39,7 @@ func (s *Store) Put(ctx context.Context, l Letter) error {
 	args, err := s.putArgs(l)
 	if err == nil {
 		err = s.pool.Do(ctx, func(session dbconn.Session) error {
-			return session.WriteReplicated(ctx, dbconn.ReadWrite, func(q dbconn.Querier) error { return q.Run(ctx, s.sql(putSQL), args) })
+			return session.WriteReplicated(ctx, writing, func(q dbconn.Querier) error { return q.Run(ctx, s.sql(putSQL), args) })
 		})
 	}
 	return s.explain("store the letter", err)

@@ -9,21 +9,27 @@ import (
 
 	"github.com/txidem/txidem-go/internal/fault"
 	"github.com/txidem/txidem-go/internal/pgerr"
+	"github.com/txidem/txidem-go/internal/progress"
 	"github.com/txidem/txidem-go/internal/retry"
 	"github.com/txidem/txidem-go/txidem"
 )
 
-// maxStarts ends the retries of a letter that crashes every process that takes it.
+// maxStarts ends the retries of a letter that crashes the process or breaks the connection every time.
 const maxStarts = 10
 
-var errUnfinished = fmt.Errorf("deadletter: %d retries started and none finished: the message may be crashing workers", maxStarts)
+var (
+	errUnfinished = txidem.Permanent(fmt.Errorf(
+		"deadletter: %d retries started and none finished: the message may be crashing workers", maxStarts))
+	errIncomplete = txidem.Permanent(errors.New("deadletter: the handler committed this message by itself, possibly with only part " +
+		"of its work: repair the effects, and then discard the letter, or forget the message and retry"))
+)
 
 // Run passes the marked letters of a source to handle, one at a time, until ctx ends. It then waits for handle and returns nil.
 // Any number of calls and processes can share a source.
 //
-// If handle returns nil, the letter is deleted. After an error or a panic it stays, unmarked and with the new error. It remains
-// marked if ctx has ended, or if the error is an outage (txidem.Unavailable) or txidem.ErrInFlight. A crash or a lost lease can
-// repeat the call, so handle must be wrapped by txidem.
+// If handle returns nil, the letter is deleted. After an error or a panic it stays, unmarked and with the new error. A retryable
+// error leaves it marked and unchanged if ctx has ended, or if it is txidem.ErrInFlight or a failure of the infrastructure, such as
+// txidem.Unavailable. A crash or a lost lease can repeat the call, so handle must be wrapped by txidem.
 //
 // Run returns an error if the source is invalid, or if the table or a privilege is missing. It logs and retries other database
 // errors. It panics if handle is nil.
@@ -77,25 +83,33 @@ func (s *Store) retryNext(ctx context.Context, sources []string, handle func(con
 	if held.starts <= maxStarts {
 		failure = held.during(ctx, func() error { return call(ctx, handle, held.letter) })
 	}
-	switch {
+	switch class := fault.Of(failure); {
 	case failure == nil:
 		return true, held.remove(ctx)
+	case !txidem.Retryable(failure):
+		return true, held.fail(ctx, failure)
 	case ctx.Err() != nil:
-		return false, held.postpone(ctx, held.letter.Error, 0)
-	case errors.Is(failure, txidem.ErrInFlight):
-		return true, held.postpone(ctx, held.letter.Error, s.cfg.Lease)
-	case txidem.Retryable(failure) && fault.Of(failure) == fault.Outage:
-		return false, held.postpone(ctx, failure.Error(), s.cfg.Lease)
+		return false, held.postpone(ctx, 0)
+	case class == fault.Outage, errors.Is(failure, txidem.ErrInFlight):
+		return class != fault.Outage, held.postpone(ctx, s.cfg.Lease)
+	case class == fault.System && held.starts < maxStarts: // the message may be the cause, so the attempt counts
+		return false, nil // the lease expires
 	default:
-		return true, held.fail(ctx, failure.Error())
+		return true, held.fail(ctx, failure)
 	}
 }
 
+// call turns a panic into an error, and also the duplicate of a message whose effect may be incomplete.
 func call(ctx context.Context, handle func(context.Context, Letter) error, l Letter) (err error) {
 	defer func() {
 		if value := recover(); value != nil {
 			err = fmt.Errorf("deadletter: the handler panicked: %v\n%s", value, debug.Stack())
 		}
 	}()
-	return handle(ctx, l)
+	var report progress.Report
+	err = handle(progress.Watch(ctx, &report), l)
+	if err == nil && l.Cause == CauseCommitted && report.Delivered.Load() && !report.Handled.Load() {
+		return errIncomplete
+	}
+	return err
 }

@@ -8,6 +8,8 @@ import (
 	"reflect"
 	"time"
 
+	"github.com/jackc/pgx/v5"
+
 	"github.com/txidem/txidem-go/internal/dbconn"
 	"github.com/txidem/txidem-go/internal/pgerr"
 	"github.com/txidem/txidem-go/internal/retry"
@@ -21,6 +23,9 @@ var ErrNoTable = errors.New("the dead-letter table does not exist")
 // reconnectTime is how long a call retries a lost connection. It is less than the time that an adapter allows for Put, so that
 // the error names the cause instead of a timeout.
 const reconnectTime = 5 * time.Second
+
+// stallTimeout is how long the server waits for a process in a transaction, and how long Run waits for the server.
+const stallTimeout = 30 * time.Second
 
 // Store holds the dead letters of one consumer. It is safe for concurrent use, including from several processes. Each call uses
 // one connection at a time, and none while a handler runs.
@@ -57,7 +62,7 @@ func (s *Store) Check(ctx context.Context) error {
 	if err := s.needConsumer(); err != nil {
 		return err
 	}
-	return s.explain("check", s.write(ctx, func(q dbconn.Querier) error { return q.Run(ctx, s.sql(checkSQL)) }))
+	return s.explain("check", s.transact(ctx, writing, func(q dbconn.Querier) error { return q.Run(ctx, s.sql(checkSQL)) }))
 }
 
 func (s *Store) needConsumer() error {
@@ -74,8 +79,18 @@ func (s *Store) needConsumer() error {
 // sql puts the table's name into a statement, as %[1]s.
 func (s *Store) sql(statement string) string { return fmt.Sprintf(statement, s.table) }
 
-func (s *Store) write(ctx context.Context, fn func(dbconn.Querier) error) error {
-	return s.pool.Do(ctx, func(session dbconn.Session) error { return session.Write(ctx, dbconn.ReadWrite, fn) })
+var reading, writing = withSettings(dbconn.ReadCommitted), withSettings(dbconn.ReadWrite)
+
+// withSettings frees the row locks of a frozen process, and disables cached plans: the table is empty until an incident fills it,
+// and a plan from before would scan all of it.
+func withSettings(opts pgx.TxOptions) pgx.TxOptions {
+	opts.BeginQuery += "; SET LOCAL plan_cache_mode = force_custom_plan" +
+		"; SET LOCAL idle_in_transaction_session_timeout = '" + sqlgen.Timeout(stallTimeout) + "'"
+	return opts
+}
+
+func (s *Store) transact(ctx context.Context, opts pgx.TxOptions, fn func(dbconn.Querier) error) error {
+	return s.pool.Do(ctx, func(session dbconn.Session) error { return session.Write(ctx, opts, fn) })
 }
 
 // explain adds the operation and the next step to an error.
