@@ -1,5 +1,6 @@
 // Command txidem manages the PostgreSQL table in which the txidem library records processed messages. It applies migrations,
-// removes expired records, maintains partitions, inspects and forgets messages, and checks the server's configuration.
+// removes expired records, maintains partitions, inspects and forgets messages, retries dead letters, and checks the server's
+// configuration.
 //
 // Run txidem --help for the commands, environment variables and exit codes.
 package main

@@ -17,7 +17,7 @@ import (
 	"github.com/txidem/txidem-go/migrations"
 )
 
-var suggestion = regexp.MustCompile(`txidem (migrate|maintain).*`)
+var suggestion = regexp.MustCompile(`txidem (migrate|maintain|dead).*`)
 
 // paste runs doctor, then runs the command that it suggests in a shell, as printed, and returns that command's output.
 func (c call) paste(t *testing.T, args ...string) string {
@@ -25,6 +25,12 @@ func (c call) paste(t *testing.T, args ...string) string {
 	r := c.run(t, append([]string{"doctor"}, args...)...)
 	line := suggestion.FindString(r.out + r.errOut)
 	require.NotEmpty(t, line, "%+v", r)
+	return c.bash(t, line)
+}
+
+// bash runs a command line as an operator would paste it.
+func (c call) bash(t *testing.T, line string) string {
+	t.Helper()
 	path, err := binary()
 	require.NoError(t, err)
 	shell := exec.CommandContext(t.Context(), need.Program(t, "bash", "bash"), "-c", line)

@@ -24,6 +24,7 @@ var calls = [][]string{
 	{"replay-check", "--consumer", "ledger", "id"},
 	{"forget", "--consumer", "ledger", "id"},
 	{"import", "--consumer", "ledger", "--former", "former", "--retention", "ledger=0"},
+	{"dead", "list"},
 }
 
 // password has what a URL and a key=value pair treat specially.
@@ -110,7 +111,7 @@ func TestNoTable(t *testing.T) {
 	t.Parallel()
 	db := testdb.New(t)
 	for _, args := range calls {
-		if args[0] == "migrate" {
+		if args[0] == "migrate" || args[0] == "dead" {
 			continue
 		}
 		r := on(db).run(t, args...)

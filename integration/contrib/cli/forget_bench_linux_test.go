@@ -94,7 +94,7 @@ func timeForget(b *testing.B, db *testdb.DB, list *os.File) (took time.Duration,
 	cmd.Env, cmd.Stdin, cmd.Stderr = on(db).env, list, &stderr
 	start := time.Now()
 	require.NoError(b, cmd.Start())
-	peakKiB = watchRSS(cmd.Process.Pid)
+	peakKiB = watchRSS(cmd.Process.Pid, 10*time.Millisecond)
 	require.NoError(b, cmd.Wait(), "%s", &stderr)
 	require.Positive(b, peakKiB)
 	return time.Since(start), peakKiB
@@ -102,8 +102,8 @@ func timeForget(b *testing.B, db *testdb.DB, list *os.File) (took time.Duration,
 
 // watchRSS returns the peak resident memory of a process when it exits. The figure of getrusage would not do: it starts at
 // the parent's peak.
-func watchRSS(pid int) (peakKiB int64) {
-	for ; ; time.Sleep(10 * time.Millisecond) {
+func watchRSS(pid int, interval time.Duration) (peakKiB int64) {
+	for ; ; time.Sleep(interval) {
 		status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
 		_, value, _ := strings.Cut(string(status), "VmHWM:")
 		if _, err := fmt.Sscan(value, &peakKiB); err != nil {

@@ -60,3 +60,23 @@ func TestStatusListsOptionalStepsSeparately(t *testing.T) {
 	assert.Equal(t, []any{"0003_leases"}, status["pending"])
 	assert.Equal(t, []any{"0004_horizon"}, status["optional"])
 }
+
+func TestMigrateDeadLetters(t *testing.T) {
+	t.Parallel()
+	db, pool := migrated(t, nil)
+	cli, step := on(db), []any{"0005_dead_letters"}
+	assert.Equal(t, "txidem schema is at version 4: up to date\n", cli.ok(t, "migrate", "status"))
+	assert.Equal(t, step, cli.object(t, 1, "migrate", "status", "--dead-letters")["pending"])
+	assert.Equal(t, step, cli.object(t, 0, "migrate", "up", "--dead-letters", "--dry-run")["steps"])
+	assert.Equal(t, step, cli.object(t, 0, "migrate", "up", "--dead-letters")["steps"])
+	assert.EqualValues(t, 5, cli.object(t, 0, "migrate", "status", "--dead-letters")["current"])
+	assert.Equal(t, "txidem schema is at version 4: up to date\n", cli.ok(t, "migrate", "status"))
+	assert.NotContains(t, cli.ok(t, "migrate", "print"), "dead_letters")
+	assert.Len(t, cli.object(t, 0, "migrate", "print", "--dead-letters", "--after", "4")["files"], 1)
+
+	fillLetters(t, pool, 1)
+	cli.rejects(t, 3, "migrate down --dead-letters", "still contains dead letters", "txidem dead stats")
+	assert.Equal(t, "1 letter discarded\n", cli.ok(t, "dead", "discard", "--all"))
+	assert.Equal(t, step, cli.object(t, 0, "migrate", "down", "--dead-letters")["steps"])
+	assert.True(t, db.Holds(t, `SELECT to_regclass('txidem_dead_letters') IS NULL`))
+}

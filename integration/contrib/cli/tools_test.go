@@ -42,7 +42,7 @@ type tool struct {
 var tools = []tool{
 	{format: "sql", up: psqlUp, back: psqlDown},
 	{format: "goose", up: gooseUp, back: gooseDown},
-	{format: "tern", up: ternTo(4), back: ternTo(0)},
+	{format: "tern", up: ternUp, back: ternDown},
 	{format: "golang-migrate", up: migrateUp, back: migrateDown},
 	{format: "atlas", up: atlasUp},
 }
@@ -63,6 +63,10 @@ var layouts = []struct {
 		name: "BabelQueue", flags: []string{"--babelqueue", "--table", "babelqueue_idempotency"},
 		config: migrations.Config{BabelQueue: true},
 	},
+	{
+		name: "dead letters", flags: []string{"--dead-letters", "--schema", "Ops; x"},
+		config: migrations.Config{DeadLetters: true, Schema: "Ops; x"},
+	},
 }
 
 // TestToolsMakeTheSameSchema has each tool run what txidem prints for it, and compares the whole schema with what
@@ -76,7 +80,7 @@ func TestToolsMakeTheSameSchema(t *testing.T) {
 				for _, db := range []*testdb.DB{theirs, ours} {
 					execute(t, db, `CREATE SCHEMA "Ops; x"`)
 				}
-				_, err := migrations.Apply(t.Context(), ours.Pool(t), &layout.config)
+				applied, err := migrations.Apply(t.Context(), ours.Pool(t), &layout.config)
 				require.NoError(t, err)
 
 				j := job{db: theirs, dir: t.TempDir(), flags: layout.flags}
@@ -90,7 +94,7 @@ func TestToolsMakeTheSameSchema(t *testing.T) {
 					return
 				}
 				require.NoError(t, tool.back(t, j))
-				for range 4 {
+				for range applied.To {
 					_, err := migrations.Down(t.Context(), ours.Pool(t), &layout.config)
 					require.NoError(t, err)
 				}
@@ -131,6 +135,24 @@ func TestToolsGiveWay(t *testing.T) {
 			err = step(t, j)
 			require.ErrorContains(t, err, "lock timeout")
 			require.Equal(t, before, dump(t, db))
+		})
+	}
+}
+
+// TestToolsKeepDeadLetters adds the dead-letter table to an existing schema. No tool can drop it while it has a letter.
+func TestToolsKeepDeadLetters(t *testing.T) {
+	for _, tool := range tools {
+		t.Run(tool.format, func(t *testing.T) {
+			t.Parallel()
+			db, pool := migrated(t, nil)
+			j := job{db: db, dir: t.TempDir(), flags: []string{"--dead-letters", "--after", "4"}}
+			on(db).ok(t, append([]string{"migrate", "print", "--format", tool.format, "--dir", j.dir}, j.flags...)...)
+			require.NoError(t, tool.up(t, j))
+			fillLetters(t, pool, 1)
+			if tool.back != nil {
+				require.ErrorContains(t, tool.back(t, j), `"retry_or_discard_all_dead_letters_first" of relation`)
+			}
+			require.EqualValues(t, 1, on(db).object(t, 0, "dead", "stats")["letters"])
 		})
 	}
 }
@@ -211,18 +233,18 @@ func gooseDown(t *testing.T, j job) error {
 	return err
 }
 
-// ternTo migrates to a version.
-func ternTo(version int32) func(t *testing.T, j job) error {
-	return func(t *testing.T, j job) error {
-		conn, err := pgx.Connect(t.Context(), j.db.DSN())
-		require.NoError(t, err)
-		defer conn.Close(context.Background())
-		migrator, err := tern.NewMigrator(t.Context(), conn, "public.schema_version")
-		require.NoError(t, err)
-		require.NoError(t, migrator.LoadMigrations(os.DirFS(j.dir)))
-		return migrator.MigrateTo(t.Context(), version)
-	}
+func ternMigrator(t *testing.T, j job) *tern.Migrator {
+	conn, err := pgx.Connect(t.Context(), j.db.DSN())
+	require.NoError(t, err)
+	t.Cleanup(func() { _ = conn.Close(context.Background()) })
+	migrator, err := tern.NewMigrator(t.Context(), conn, "public.schema_version")
+	require.NoError(t, err)
+	require.NoError(t, migrator.LoadMigrations(os.DirFS(j.dir)))
+	return migrator
 }
+
+func ternUp(t *testing.T, j job) error   { return ternMigrator(t, j).Migrate(t.Context()) }
+func ternDown(t *testing.T, j job) error { return ternMigrator(t, j).MigrateTo(t.Context(), 0) }
 
 func golangMigrate(t *testing.T, j job) *golangmigrate.Migrate {
 	m, err := golangmigrate.New("file://"+j.dir, "pgx5"+strings.TrimPrefix(j.db.DSN(), "postgres"))

@@ -38,8 +38,11 @@ finding prevents the remaining checks from running. Finding names are stable:
            transaction_timeout, idle_in_transaction_session_timeout
   pooler   pool_mode, exec_mode, pgbouncer_query_timeout,
            pgbouncer_transaction_timeout, pgbouncer_idle_transaction_timeout
+  letters  dead_letters, dead_letters_due, dead_letters_privileges,
+           dead_letters_unlogged, dead_letters_exposed
 
-A table lock is reported only while a delivery is waiting for it.
+A table lock is reported only while a delivery is waiting for it. Dead letters
+are checked only if their table exists, and the letters themselves are advice.
 
 With --watch, the command runs until it is interrupted. It marks new findings
 "came" and resolved findings "went". If the checks cannot run, for example
@@ -113,7 +116,7 @@ func (e *examination) commands() doctor.Commands {
 	maps.Copy(keepAll, e.retention)
 	keepAll["keep-all"] = period{text: "0"}
 	return doctor.Commands{
-		Line: e.suggest, MigrateFlags: migrateFlags, Note: e.passwordNote(),
+		Line: e.suggest, Dead: e.suggestDead, MigrateFlags: migrateFlags, Note: e.passwordNote(),
 		PartitionBy: os.Getenv(variableFor("partition-by")), KeepAll: keepAll.String(),
 	}
 }

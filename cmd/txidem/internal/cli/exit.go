@@ -13,6 +13,7 @@ import (
 
 	"github.com/txidem/txidem-go/migrations"
 	"github.com/txidem/txidem-go/txidem"
+	"github.com/txidem/txidem-go/txidem/deadletter"
 )
 
 // Code is what the process ends with. The root command's help has them too.
@@ -64,7 +65,7 @@ func codeOf(err error) Code {
 		return coded.code
 	case errors.As(err, &guardConfig), errors.As(err, &tableConfig), errors.Is(err, txidem.ErrInvalidID):
 		return Usage
-	case errors.Is(err, txidem.ErrNoTable), errors.As(err, &layout):
+	case errors.Is(err, txidem.ErrNoTable), errors.Is(err, deadletter.ErrNoTable), errors.As(err, &layout):
 		return Unknown
 	case errors.Is(err, txidem.ErrInFlight):
 		return Busy
@@ -97,7 +98,10 @@ func inOneLine(err error) string {
 	if onStandby(err) && !strings.Contains(text, next) {
 		text += ": the server is a standby: " + next
 	}
-	return strings.TrimPrefix(strings.TrimPrefix(text, "txidem: "), "migrations: ")
+	for _, prefix := range []string{"txidem: ", "migrations: ", "deadletter: "} {
+		text = strings.TrimPrefix(text, prefix)
+	}
+	return text
 }
 
 // onStandby reports whether a standby has refused to begin a transaction that can write.

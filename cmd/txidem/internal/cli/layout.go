@@ -22,6 +22,7 @@ import (
 type schema struct {
 	partitionBy string
 	babelQueue  bool
+	deadLetters bool
 	lockTimeout time.Duration
 }
 
@@ -30,6 +31,7 @@ func (s *schema) addMigrateFlags(c *cobra.Command) {
 	flags := c.PersistentFlags()
 	s.addPartitionBy(c, flags)
 	flags.BoolVar(&s.babelQueue, "babelqueue", false, "use BabelQueue's table layout; also set --table")
+	flags.BoolVar(&s.deadLetters, "dead-letters", false, "include migration 5, which creates the dead-letter table")
 	addDuration(flags, &s.lockTimeout, "lock-timeout", migrations.DefaultLockTimeout, "how long to wait for locks")
 }
 
@@ -60,6 +62,7 @@ func (a *app) migrations() (*migrations.Config, error) {
 	}
 	return &migrations.Config{
 		Schema: a.schemaName, Table: a.table, PartitionBy: interval, BabelQueue: a.babelQueue, LockTimeout: a.lockTimeout,
+		DeadLetters: a.deadLetters,
 	}, nil
 }
 

@@ -16,7 +16,10 @@ tool applied, and reports such a table as version 0.
 
 To alter a table that is in use, up and down wait for running handlers, for up
 to --lock-timeout. While they wait, they block deliveries for at most half a
-second at a time.`
+second at a time.
+
+--dead-letters adds migration 5, which creates the table for txidem dead. Without
+the flag, these commands ignore that table and the latest version is 4.`
 
 func newMigrate(a *app) *cobra.Command {
 	c := &cobra.Command{
@@ -35,7 +38,8 @@ from several processes concurrently. The schema must exist, and the role needs
 the CREATE privilege on it.
 
 If only an optional migration is pending and the role lacks the privileges for
-it, the command prints a warning and exits with 0.`
+it, the command prints a warning and exits with 0. With --dead-letters, no
+migration is optional.`
 
 func newMigrateUp(a *app) *cobra.Command {
 	var dryRun bool
@@ -44,6 +48,7 @@ func newMigrateUp(a *app) *cobra.Command {
 		Short: "Apply all pending migrations",
 		Long:  aboutMigrateUp,
 		Example: `  txidem migrate up
+  txidem migrate up --dead-letters        # also create the table for txidem dead
   txidem migrate up --partition-by week   # then txidem maintain, before the first message`,
 		Args: exactly(0, "no arguments"),
 		RunE: func(c *cobra.Command, _ []string) error {

@@ -38,6 +38,7 @@ func newMigratePrint(a *app) *cobra.Command {
 		Short: "Print the migrations for psql or a migration tool",
 		Long:  aboutMigratePrint,
 		Example: `  txidem migrate print --format goose --dir db/migrations --first 20260131120000
+  txidem migrate print --dead-letters --after 4   # only the dead-letter table
   txidem migrate print --down | psql -1 -v ON_ERROR_STOP=1   # drops the table`,
 		Args: exactly(0, "no arguments"),
 		RunE: func(c *cobra.Command, _ []string) error {

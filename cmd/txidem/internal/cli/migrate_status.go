@@ -11,7 +11,8 @@ import (
 const aboutMigrateStatus = `Show the schema version and the pending migrations. The command is read-only.
 
 Exits with 1 if a required migration is pending. Optional migrations are listed
-separately and do not affect the exit code.`
+separately and do not affect the exit code. With --dead-letters, all migrations
+are required.`
 
 func newMigrateStatus(a *app) *cobra.Command {
 	return &cobra.Command{
@@ -33,7 +34,7 @@ func newMigrateStatus(a *app) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			s := newStatusAnswer(state)
+			s := newStatusAnswer(state, config)
 			return a.answer(c, s, len(s.Pending) == 0)
 		},
 	}
@@ -47,9 +48,9 @@ type statusAnswer struct {
 	line     string
 }
 
-func newStatusAnswer(state migrations.State) *statusAnswer {
+func newStatusAnswer(state migrations.State, config *migrations.Config) *statusAnswer {
 	var optional []migrations.Migration
-	if i := slices.IndexFunc(state.Pending, migrations.Migration.Optional); i >= 0 {
+	if i := slices.IndexFunc(state.Pending, migrations.Migration.Optional); i >= 0 && !config.DeadLetters {
 		state.Pending, optional = state.Pending[:i], state.Pending[i:]
 	}
 	return &statusAnswer{

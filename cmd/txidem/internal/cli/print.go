@@ -25,7 +25,7 @@ type longAnswer interface {
 
 // print writes the answer of a command to its standard output.
 func (a *app) print(c *cobra.Command, v answer) error {
-	w := &printer{out: bufio.NewWriter(c.OutOrStdout())}
+	w := newPrinter(c)
 	switch long, isLong := v.(longAnswer); {
 	case !a.json:
 		v.text(w)
@@ -65,6 +65,8 @@ func notef(c *cobra.Command, format string, args ...any) {
 
 // printer writes to the standard output, and escapes what a terminal would interpret. Flush reports write errors.
 type printer struct{ out *bufio.Writer }
+
+func newPrinter(c *cobra.Command) *printer { return &printer{out: bufio.NewWriter(c.OutOrStdout())} }
 
 func (w *printer) linef(format string, args ...any) {
 	w.verbatim(quote.Terminal(fmt.Sprintf(format, args...)), "\n")

@@ -27,6 +27,9 @@ func (a *app) progress(what string) *progress {
 	)}
 }
 
+// visible reports whether a bar is drawn, so that a total is worth counting.
+func (p *progress) visible() bool { return p.bar != nil }
+
 // set draws the bar. That it cannot be drawn stops nobody.
 func (p *progress) set(done, of int64) {
 	if p.bar != nil && of > 0 {

@@ -15,7 +15,7 @@ import (
 // commands are what txidem can do. Each func makes one, over what they have in common.
 var commands = []func(*app) *cobra.Command{
 	newMigrate, newMaintain, newSweep, newStats, newSeen, newReplayCheck, newForget, newImport,
-	newDoctor,
+	newDoctor, newDead,
 }
 
 // app is what the commands have in common.
@@ -53,6 +53,8 @@ message then needs a timestamp.
   txidem maintain   # before the first message, then hourly
 
 Each retention must match that consumer's Config.Retention.
+
+To inspect and retry failed messages, see txidem dead --help.
 
 Environment:
   Without --dsn, txidem connects using TXIDEM_DSN, DATABASE_URL or psql's PG*

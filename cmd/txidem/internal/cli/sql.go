@@ -107,6 +107,13 @@ const phpLiveQuery = `SELECT count(*) FROM {table} WHERE state = 'seen'`
 // nowQuery returns the server's time in Unix seconds, which do not depend on the session's DateStyle.
 const nowQuery = `SELECT floor(extract(epoch FROM now()))::int8`
 
+// anyLetterQuery reports whether the dead-letter table %s has a row.
+const anyLetterQuery = `SELECT EXISTS (SELECT FROM %s)`
+
+// letterClockQuery returns the server's time in Unix microseconds. It names the dead-letter table %s, and so fails if that is
+// missing or locked.
+const letterClockQuery = `SELECT (extract(epoch FROM now()) * 1e6)::int8 WHERE NOT EXISTS (SELECT FROM %s WHERE false)`
+
 // render fills in the table's name, and the expressions that depend on its layout.
 func render(query string, c *txidem.Config) string {
 	l := layout.Of(c.Layout)

@@ -17,6 +17,9 @@ type Commands struct {
 	// Line returns a quoted command line for the examined table. partitionBy is empty for a table without partitions.
 	Line func(partitionBy string, args ...string) string
 
+	// Dead returns a quoted command line for a subcommand of txidem dead.
+	Dead func(args ...string) string
+
 	// MigrateFlags returns the additional flags that txidem migrate needs for a layout.
 	MigrateFlags func(*layout.Layout) []string
 

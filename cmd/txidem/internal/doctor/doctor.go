@@ -99,6 +99,7 @@ var checks = []struct {
 	{"checking replication", (*examination).standbys},
 	{"checking clock skew", (*examination).clock},
 	{"checking autovacuum", (*examination).vacuum},
+	{"checking dead letters", (*examination).deadLetters},
 }
 
 // maxConns are for one look at a time, and those of hold.
