@@ -13,6 +13,7 @@ import (
 
 	kafkatx "github.com/txidem/txidem-go/contrib/kafka"
 	"github.com/txidem/txidem-go/integration/harness/kafkaserver"
+	"github.com/txidem/txidem-go/txidem/deadletter"
 )
 
 func TestKafka(t *testing.T) { run(t, "kafka", &kafkaBroker{}) }
@@ -22,7 +23,7 @@ const kafkaPartitions = 3 * workers * workerConcurrency
 
 // consumeKafka gets the topic's name behind the address. It is the group's too. A worker that replaces another one takes
 // over its partitions by its InstanceID, without waiting for the session timeout.
-func consumeKafka(ctx context.Context, address string, handle func(context.Context, message) error) error {
+func consumeKafka(ctx context.Context, address string, store *deadletter.Store, handle handler) error {
 	address, topic, _ := strings.Cut(address, "/")
 	return kafkatx.Consume(ctx, []kgo.Opt{
 		kgo.SeedBrokers(address),
@@ -30,7 +31,9 @@ func consumeKafka(ctx context.Context, address string, handle func(context.Conte
 		kgo.ConsumeTopics(topic),
 		kgo.InstanceID(os.Getenv(envPlace)),
 		kgo.AlwaysRetryEOF(), // which a broker that is being killed answers
-	}, kafkatx.JSON(handle), &kafkatx.Config{DeadLetter: kafkaDead(topic), Concurrency: workerConcurrency})
+	}, kafkatx.JSON(handle), &kafkatx.Config{
+		DeadLetter: unlessStored(store, kafkaDead(topic)), DeadLetterStore: store, Concurrency: workerConcurrency,
+	})
 }
 
 func kafkaDead(topic string) string { return topic + ".dead" }
@@ -56,12 +59,18 @@ func (b *kafkaBroker) start(t *testing.T) {
 	}
 	t.Cleanup(client.Close)
 	b.client, b.admin = client, kadm.NewClient(client)
-	for topic, partitions := range map[string]int32{b.topic: kafkaPartitions, kafkaDead(b.topic): 1} {
-		if _, err := b.admin.CreateTopic(t.Context(), partitions, -1, nil, topic); err != nil {
-			t.Fatal(err)
-		}
+	if _, err := b.admin.CreateTopic(t.Context(), kafkaPartitions, -1, nil, b.topic); err != nil {
+		t.Fatal(err)
 	}
 }
+
+func (b *kafkaBroker) addDeadLetterQueue(ctx context.Context) error {
+	_, err := b.admin.CreateTopic(ctx, 1, -1, nil, kafkaDead(b.topic))
+	return err
+}
+
+// addSubscriber has nothing to create: a new group reads the topic from its start.
+func (b *kafkaBroker) addSubscriber(context.Context) error { return nil }
 
 func (b *kafkaBroker) kill() { b.server.Kill() }
 
@@ -86,19 +95,33 @@ func (b *kafkaBroker) left(ctx context.Context) (int, error) {
 }
 
 func (b *kafkaBroker) parked(ctx context.Context) ([][]byte, error) {
-	ends, err := b.admin.ListEndOffsets(ctx, kafkaDead(b.topic))
+	return b.read(ctx, kafkaDead(b.topic))
+}
+
+func (b *kafkaBroker) subscribed(ctx context.Context) ([][]byte, error) {
+	return b.read(ctx, b.topic, kgo.ConsumerGroup(b.topic+".audit"))
+}
+
+// read consumes a topic up to the end of each partition.
+func (b *kafkaBroker) read(ctx context.Context, topic string, opts ...kgo.Opt) ([][]byte, error) {
+	ends, err := b.admin.ListEndOffsets(ctx, topic)
 	if err != nil {
 		return nil, err
 	}
-	end, _ := ends.Lookup(kafkaDead(b.topic), 0)
-	b.client.AddConsumeTopics(kafkaDead(b.topic))
+	var records int64
+	ends.Each(func(end kadm.ListedOffset) { records += end.Offset })
+	client, err := kgo.NewClient(append(opts, kgo.SeedBrokers(b.server.Address()), kgo.ConsumeTopics(topic))...)
+	if err != nil {
+		return nil, err
+	}
+	defer client.Close()
 	var bodies [][]byte
-	for int64(len(bodies)) < end.Offset {
-		fetches := b.client.PollFetches(ctx)
+	for int64(len(bodies)) < records {
+		fetches := client.PollFetches(ctx)
 		if err := fetches.Err(); err != nil {
 			return nil, err
 		}
 		fetches.EachRecord(func(r *kgo.Record) { bodies = append(bodies, r.Value) })
 	}
-	return bodies, end.Err
+	return bodies, ends.Error()
 }

@@ -9,13 +9,13 @@ import (
 
 func TestMain(m *testing.M) {
 	if name := os.Getenv(envBroker); name != "" {
-		os.Exit(work(name, os.Getenv(envAddress), os.Getenv(envDSN)))
+		os.Exit(work(name, os.Getenv(envAddress), os.Getenv(envDSN), version(os.Getenv(envVersion))))
 	}
 	testdb.Main(m, testdb.Config{Setup: setup})
 }
 
 var setup = testdb.Migrated(`
-	CREATE TABLE effects (message int);
+	CREATE TABLE effects (message int, worker int);
 	CREATE TABLE calls (
 		id      int GENERATED ALWAYS AS IDENTITY PRIMARY KEY,
 		message int,

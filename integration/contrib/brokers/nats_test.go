@@ -10,6 +10,7 @@ import (
 
 	natstx "github.com/txidem/txidem-go/contrib/nats"
 	"github.com/txidem/txidem-go/integration/harness/natsserver"
+	"github.com/txidem/txidem-go/txidem/deadletter"
 )
 
 func TestNATS(t *testing.T) { run(t, "nats", &natsBroker{}) }
@@ -17,6 +18,7 @@ func TestNATS(t *testing.T) { run(t, "nats", &natsBroker{}) }
 const (
 	natsStream   = "CHARGES"
 	natsConsumer = "suite"
+	natsAudit    = "audit" // the second consumer
 	natsSubject  = "charges"
 	natsDead     = "dead.charges"
 )
@@ -31,7 +33,7 @@ func connectNATS(url string) (*nats.Conn, jetstream.JetStream, error) {
 	return conn, js, err
 }
 
-func consumeNATS(ctx context.Context, url string, handle func(context.Context, message) error) error {
+func consumeNATS(ctx context.Context, url string, store *deadletter.Store, handle handler) error {
 	conn, js, err := connectNATS(url)
 	if err != nil {
 		return err
@@ -42,7 +44,7 @@ func consumeNATS(ctx context.Context, url string, handle func(context.Context, m
 		return err
 	}
 	return natstx.Consume(ctx, js, consumer, natstx.JSON(handle), &natstx.Config{
-		DeadLetter: natsDead, Concurrency: workerConcurrency,
+		DeadLetter: unlessStored(store, natsDead), DeadLetterStore: store, Concurrency: workerConcurrency,
 	})
 }
 
@@ -74,13 +76,19 @@ func (b *natsBroker) create(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	_, err = b.js.CreateStream(ctx, jetstream.StreamConfig{Name: "DEAD", Subjects: []string{"dead.>"}})
-	if err != nil {
-		return err
-	}
 	_, err = b.js.CreateConsumer(ctx, natsStream, jetstream.ConsumerConfig{
 		Durable: natsConsumer, AckPolicy: jetstream.AckExplicitPolicy, AckWait: ackDeadline,
 	})
+	return err
+}
+
+func (b *natsBroker) addDeadLetterQueue(ctx context.Context) error {
+	_, err := b.js.CreateStream(ctx, jetstream.StreamConfig{Name: "DEAD", Subjects: []string{"dead.>"}})
+	return err
+}
+
+func (b *natsBroker) addSubscriber(ctx context.Context) error {
+	_, err := b.js.CreateConsumer(ctx, natsStream, jetstream.ConsumerConfig{Durable: natsAudit, AckPolicy: jetstream.AckNonePolicy})
 	return err
 }
 
@@ -125,4 +133,20 @@ func (b *natsBroker) parked(ctx context.Context) ([][]byte, error) {
 		bodies = append(bodies, msg.Data)
 	}
 	return bodies, nil
+}
+
+func (b *natsBroker) subscribed(ctx context.Context) ([][]byte, error) {
+	consumer, err := b.js.Consumer(ctx, natsStream, natsAudit)
+	if err != nil {
+		return nil, err
+	}
+	batch, err := consumer.Fetch(int(consumer.CachedInfo().NumPending))
+	if err != nil {
+		return nil, err
+	}
+	var bodies [][]byte
+	for msg := range batch.Messages() {
+		bodies = append(bodies, msg.Data())
+	}
+	return bodies, batch.Error()
 }

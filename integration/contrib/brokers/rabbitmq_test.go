@@ -11,6 +11,7 @@ import (
 
 	rabbitmqtx "github.com/txidem/txidem-go/contrib/rabbitmq"
 	"github.com/txidem/txidem-go/integration/harness/rabbitserver"
+	"github.com/txidem/txidem-go/txidem/deadletter"
 )
 
 func TestRabbitMQ(t *testing.T) { run(t, "rabbitmq", &rabbitBroker{}) }
@@ -18,17 +19,21 @@ func TestRabbitMQ(t *testing.T) { run(t, "rabbitmq", &rabbitBroker{}) }
 const (
 	rabbitQueue = "charges"
 	rabbitDead  = "charges.dead"
+	rabbitAudit = "audit" // the second subscriber
 )
 
-func consumeRabbitMQ(ctx context.Context, url string, handle func(context.Context, message) error) error {
+func consumeRabbitMQ(ctx context.Context, url string, store *deadletter.Store, handle handler) error {
 	dial := func() (*amqp.Connection, error) { return amqp.Dial(url) }
 	return rabbitmqtx.Consume(ctx, dial, rabbitQueue, rabbitmqtx.JSON(handle), &rabbitmqtx.Config{
-		DeadLetter: rabbitDead, Concurrency: workerConcurrency,
+		DeadLetter: unlessStored(store, rabbitDead), DeadLetterStore: store, Concurrency: workerConcurrency,
 	})
 }
 
 // rabbitBroker has no ack deadline for the suite: RabbitMQ looks for messages that were not acked in time once a minute.
-type rabbitBroker struct{ server *rabbitserver.Server }
+type rabbitBroker struct {
+	server   *rabbitserver.Server
+	exchange string // to publish to
+}
 
 func (b *rabbitBroker) start(t *testing.T) {
 	t.Helper()
@@ -37,18 +42,29 @@ func (b *rabbitBroker) start(t *testing.T) {
 		return
 	}
 	b.server = rabbitserver.Start(t)
-	err := b.do(func(channel *amqp.Channel) error {
-		for _, name := range []string{rabbitQueue, rabbitDead} {
-			args := amqp.Table{amqp.QueueTypeArg: amqp.QueueTypeQuorum}
-			if _, err := channel.QueueDeclare(name, true, false, false, false, args); err != nil {
-				return err
-			}
-		}
-		return nil
-	})
-	if err != nil {
+	if err := b.declare(rabbitQueue); err != nil {
 		t.Fatal(err)
 	}
+}
+
+func (b *rabbitBroker) declare(queue string) error {
+	return b.do(func(channel *amqp.Channel) error {
+		_, err := channel.QueueDeclare(queue, true, false, false, false, amqp.Table{amqp.QueueTypeArg: amqp.QueueTypeQuorum})
+		return err
+	})
+}
+
+func (b *rabbitBroker) addDeadLetterQueue(context.Context) error { return b.declare(rabbitDead) }
+
+// addSubscriber binds both queues to one exchange.
+func (b *rabbitBroker) addSubscriber(context.Context) error {
+	if err := b.declare(rabbitAudit); err != nil {
+		return err
+	}
+	b.exchange = "amq.fanout"
+	return b.do(func(channel *amqp.Channel) error {
+		return errors.Join(channel.QueueBind(rabbitQueue, "", b.exchange, false, nil), channel.QueueBind(rabbitAudit, "", b.exchange, false, nil))
+	})
 }
 
 // do calls f with a channel of a connection of its own.
@@ -76,7 +92,7 @@ func (b *rabbitBroker) publish(ctx context.Context, bodies [][]byte) error {
 		}
 		var confirmations []*amqp.DeferredConfirmation
 		for _, body := range bodies {
-			c, err := channel.PublishWithDeferredConfirm("", rabbitQueue, true, false, amqp.Publishing{Body: body})
+			c, err := channel.PublishWithDeferredConfirm(b.exchange, rabbitQueue, true, false, amqp.Publishing{Body: body})
 			if err != nil {
 				return err
 			}
@@ -97,7 +113,7 @@ func (b *rabbitBroker) left(context.Context) (int, error) {
 	for range 2 {
 		for line := range strings.Lines(b.server.Control("list_queues", "name", "messages")) {
 			name, messages, _ := strings.Cut(strings.TrimSpace(line), "\t")
-			if n, err := strconv.Atoi(messages); err == nil && name != rabbitDead {
+			if n, err := strconv.Atoi(messages); err == nil && name != rabbitDead && name != rabbitAudit {
 				left += n
 			}
 		}
@@ -105,11 +121,15 @@ func (b *rabbitBroker) left(context.Context) (int, error) {
 	return left, nil
 }
 
-func (b *rabbitBroker) parked(context.Context) ([][]byte, error) {
+func (b *rabbitBroker) parked(context.Context) ([][]byte, error) { return b.drain(rabbitDead) }
+
+func (b *rabbitBroker) subscribed(context.Context) ([][]byte, error) { return b.drain(rabbitAudit) }
+
+func (b *rabbitBroker) drain(queue string) ([][]byte, error) {
 	var bodies [][]byte
 	err := b.do(func(channel *amqp.Channel) error {
 		for {
-			msg, ok, err := channel.Get(rabbitDead, true)
+			msg, ok, err := channel.Get(queue, true)
 			if err != nil || !ok {
 				return err
 			}

@@ -3,12 +3,14 @@ package brokers
 import (
 	"context"
 	"fmt"
+	"slices"
 	"testing"
 
 	"github.com/redis/go-redis/v9"
 
 	redistx "github.com/txidem/txidem-go/contrib/redisstreams"
 	"github.com/txidem/txidem-go/integration/harness/redisserver"
+	"github.com/txidem/txidem-go/txidem/deadletter"
 )
 
 func TestRedis(t *testing.T) { run(t, "redis", &redisBroker{}) }
@@ -16,15 +18,17 @@ func TestRedis(t *testing.T) { run(t, "redis", &redisBroker{}) }
 const (
 	redisStream = "charges"
 	redisGroup  = "suite"
+	redisAudit  = "audit" // the second group
 	redisDead   = "charges:dead"
 	redisField  = "data"
 )
 
-func consumeRedis(ctx context.Context, addr string, handle func(context.Context, message) error) error {
+func consumeRedis(ctx context.Context, addr string, store *deadletter.Store, handle handler) error {
 	client := redis.NewClient(&redis.Options{Addr: addr})
 	defer client.Close() //nolint:errcheck // what it had to say was answered
 	return redistx.Consume(ctx, client, redistx.JSON(redisField, handle), &redistx.Config{
-		Stream: redisStream, Group: redisGroup, DeadLetter: redisDead, MinIdle: ackDeadline, Concurrency: workerConcurrency,
+		Stream: redisStream, Group: redisGroup, MinIdle: ackDeadline, Concurrency: workerConcurrency,
+		DeadLetter: unlessStored(store, redisDead), DeadLetterStore: store,
 	})
 }
 
@@ -44,6 +48,13 @@ func (b *redisBroker) start(t *testing.T) {
 	if err := b.client.XGroupCreateMkStream(t.Context(), redisStream, redisGroup, "0").Err(); err != nil {
 		t.Fatal(err)
 	}
+}
+
+// addDeadLetterQueue has nothing to create: the first dead letter creates the stream.
+func (b *redisBroker) addDeadLetterQueue(context.Context) error { return nil }
+
+func (b *redisBroker) addSubscriber(ctx context.Context) error {
+	return b.client.XGroupCreate(ctx, redisStream, redisAudit, "$").Err()
 }
 
 func (b *redisBroker) kill() { b.server.Kill() }
@@ -66,8 +77,9 @@ func (b *redisBroker) left(ctx context.Context) (int, error) {
 	if err != nil {
 		return 0, err
 	}
-	later, err := b.client.XRange(ctx, redisStream, "("+groups[0].LastDeliveredID, "+").Result()
-	return len(later) + int(groups[0].Pending), err
+	group := groups[slices.IndexFunc(groups, func(g redis.XInfoGroup) bool { return g.Name == redisGroup })]
+	later, err := b.client.XRange(ctx, redisStream, "("+group.LastDeliveredID, "+").Result()
+	return len(later) + int(group.Pending), err
 }
 
 func (b *redisBroker) parked(ctx context.Context) ([][]byte, error) {
@@ -84,6 +96,21 @@ func (b *redisBroker) parked(ctx context.Context) ([][]byte, error) {
 		}
 		parked[id] = true
 		body, _ := letter.Values[redisField].(string)
+		bodies = append(bodies, []byte(body))
+	}
+	return bodies, nil
+}
+
+func (b *redisBroker) subscribed(ctx context.Context) ([][]byte, error) {
+	streams, err := b.client.XReadGroup(ctx, &redis.XReadGroupArgs{
+		Group: redisAudit, Consumer: redisAudit, Streams: []string{redisStream, ">"}, Block: ackDeadline,
+	}).Result()
+	if err != nil {
+		return nil, err
+	}
+	var bodies [][]byte
+	for _, entry := range streams[0].Messages {
+		body, _ := entry.Values[redisField].(string)
 		bodies = append(bodies, []byte(body))
 	}
 	return bodies, nil

@@ -29,15 +29,21 @@ type suite struct {
 	workers [workers]*child.Process
 }
 
+func newSuite(t *testing.T, name string, b broker) *suite {
+	t.Helper()
+	db := testdb.New(t)
+	return &suite{size: newSize(), t: t, name: name, broker: b, dsn: db.DSN(), pool: db.Pool(t)}
+}
+
 // run is the test of every broker. name is that of its consumer.
 func run(t *testing.T, name string, b broker) {
 	t.Helper()
-	db := testdb.New(t)
-	s := &suite{size: newSize(), t: t, name: name, broker: b, dsn: db.DSN(), pool: db.Pool(t)}
+	s := newSuite(t, name, b)
 	ctx, cancel := context.WithTimeout(t.Context(), runLimit)
 	defer cancel()
 
 	b.start(t)
+	require.NoError(t, b.addDeadLetterQueue(ctx))
 	all := published(s.messages, s.copies())
 	require.NoError(t, b.publish(ctx, bodies(all)))
 	for i := range s.workers {
@@ -100,6 +106,12 @@ func (s *suite) finish(ctx context.Context) {
 	s.await(ctx, "an effect of each message", func() bool {
 		return s.count(ctx, `SELECT count(DISTINCT message) FROM effects`) == s.messages-s.refusals()
 	})
+	s.endWorkers(ctx)
+}
+
+// endWorkers waits until the queue is empty, and has the workers end by themselves.
+func (s *suite) endWorkers(ctx context.Context) {
+	s.t.Helper()
 	s.await(ctx, "an empty queue", func() bool {
 		left, err := s.broker.left(ctx)
 		require.NoError(s.t, err)

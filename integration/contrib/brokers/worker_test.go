@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"os/exec"
 	"strconv"
 	"time"
 
@@ -13,6 +14,7 @@ import (
 
 	"github.com/txidem/txidem-go/integration/harness/child"
 	"github.com/txidem/txidem-go/txidem"
+	"github.com/txidem/txidem-go/txidem/deadletter"
 )
 
 // The environment of a worker: this very test binary, as a consumer that is there to be killed.
@@ -21,7 +23,11 @@ const (
 	envAddress = "TXIDEM_BROKERS_ADDRESS"
 	envDSN     = "TXIDEM_BROKERS_DSN"
 	envPlace   = "TXIDEM_BROKERS_PLACE" // its number among the workers, which one that replaces it has too
+	envVersion = "TXIDEM_BROKERS_VERSION"
 )
+
+// consumerName is that of the guard and the store.
+const consumerName = "suite"
 
 // inFlightWait is short: a copy of a slow message comes back more than once.
 const inFlightWait = 300 * time.Millisecond
@@ -29,26 +35,29 @@ const inFlightWait = 300 * time.Millisecond
 // startWorker starts a worker process in a place among the workers.
 func (s *suite) startWorker(place int) {
 	s.t.Helper()
-	s.workers[place] = child.Start(s.t, child.Again(
-		envBroker+"="+s.name, envAddress+"="+s.broker.address(), envDSN+"="+s.dsn, envPlace+"="+strconv.Itoa(place),
-	))
+	s.workers[place] = child.Start(s.t, s.workerCommand(place, withoutStore))
+}
+
+func (s *suite) workerCommand(place int, v version) *exec.Cmd {
+	return child.Again(envBroker+"="+s.name, envAddress+"="+s.broker.address(), envDSN+"="+s.dsn,
+		envPlace+"="+strconv.Itoa(place), envVersion+"="+string(v))
 }
 
 // work consumes until standard input ends, and returns the exit code.
-func work(name, address, dsn string) int {
+func work(name, address, dsn string, v version) int {
 	ctx, cancel := context.WithCancel(context.Background())
 	go func() {
 		child.UntilOrphaned()
 		cancel()
 	}()
-	w, err := newWorker(ctx, dsn)
+	w, err := newWorker(ctx, dsn, v)
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "worker:", err)
 		return 1
 	}
 	defer w.pool.Close()
 	for ctx.Err() == nil {
-		if err := consumers[name](ctx, address, w.deliver); err != nil && ctx.Err() == nil {
+		if err := consumers[name](ctx, address, w.store, w.deliver); err != nil && ctx.Err() == nil {
 			fmt.Fprintln(os.Stderr, "worker: it consumes again after", err)
 			time.Sleep(100 * time.Millisecond) // as whoever restarts a service does
 		}
@@ -58,10 +67,11 @@ func work(name, address, dsn string) int {
 
 type worker struct {
 	pool   *pgxpool.Pool
-	handle func(context.Context, message) error
+	store  *deadletter.Store
+	handle handler
 }
 
-func newWorker(ctx context.Context, dsn string) (*worker, error) {
+func newWorker(ctx context.Context, dsn string, v version) (*worker, error) {
 	config, err := pgxpool.ParseConfig(dsn)
 	if err != nil {
 		return nil, err
@@ -71,17 +81,27 @@ func newWorker(ctx context.Context, dsn string) (*worker, error) {
 	if w.pool, err = pgxpool.NewWithConfig(ctx, config); err != nil {
 		return nil, err
 	}
-	guard, err := txidem.New(w.pool, &txidem.Config{Consumer: "suite", InFlightWait: inFlightWait})
+	guard, err := txidem.New(w.pool, &txidem.Config{Consumer: consumerName, InFlightWait: inFlightWait})
 	if err != nil {
 		return nil, err
 	}
 	w.handle = txidem.Wrap(guard, message.MessageID, w.effect)
-	return w, nil
+	if v == withoutStore {
+		return w, nil
+	}
+	w.handle = v.handler(guard)
+	w.store, err = deadletter.New(w.pool, &deadletter.Config{Consumer: consumerName, PollInterval: retryPoll, Lease: retryLease})
+	return w, err
+}
+
+func insertEffect(ctx context.Context, tx pgx.Tx, m message) error {
+	_, err := tx.Exec(ctx, `INSERT INTO effects (message, worker) VALUES ($1, $2)`, m.ID, os.Getpid())
+	return err
 }
 
 // effect writes the message's effect, in the way of its kind.
 func (w *worker) effect(ctx context.Context, tx pgx.Tx, m message) error {
-	if _, err := tx.Exec(ctx, `INSERT INTO effects (message) VALUES ($1)`, m.ID); err != nil {
+	if err := insertEffect(ctx, tx, m); err != nil {
 		return err
 	}
 	switch m.Kind {
