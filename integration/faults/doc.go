@@ -22,8 +22,8 @@
 // The modes StorePut, StoreRetry and StoreRun break one step of a dead letter's way through a deadletter.Store, and do the other
 // steps without faults. The message must have a letter or an effect after the step, and one effect and no letter in the end.
 //
-// -short runs a sample of the matrix (every mode, warm, with its first handler) and leaves out the mutants of the library,
-// each of which is a build of the suite. TXIDEM_MATRIX=full runs every handler
+// -short runs a sample of the matrix (every mode but StoreRetry, warm, with its first handler) and leaves out the mutants of the
+// library, each of which is a build of the suite. TXIDEM_MATRIX=full runs every handler
 // of every mode from every start; without it only Process and Pipeline have new connections, and one handler of a mode finds
 // records. The variables that choose the server are those of package pgserver. TestRollingDeploy compiles a former version
 // of the library, and needs a checkout with its history.

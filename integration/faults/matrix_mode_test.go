@@ -59,6 +59,8 @@ func (m mode) String() string { return m.name }
 // starts are what the deliveries of the mode find.
 func (m mode) starts() []start {
 	switch {
+	case testing.Short() && m.letter == stored: // StoreRetry neither acks nor deletes
+		return nil
 	case testing.Short():
 		return []start{warm}
 	case full():

@@ -120,6 +120,18 @@ var mutants = []mutant{
 		cells:     endedByHandlers,
 		complaint: "lost: acked true",
 	},
+	{
+		name:      "a letter that is deleted although its retry was interrupted",
+		edits:     []edit{{"txidem/deadletter/run.go", "\tcase failure == nil:\n", "\tcase failure == nil || ctx.Err() != nil:\n"}},
+		cells:     "TestMatrix/^StoreRun$/^warm$/^no_effect_yet$/^cancel",
+		complaint: "neither a letter nor an effect",
+	},
+	{
+		name:      "a repeated Put that does not write, and so does not wait for the standby",
+		edits:     []edit{{"txidem/deadletter/put.go", "DO UPDATE\nSET ", "DO NOTHING -- "}},
+		cells:     "TestPutWaitsForReplication",
+		complaint: ", repeated",
+	},
 }
 
 // TestMutantsApply finds an outdated mutant without building any.
