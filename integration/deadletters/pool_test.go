@@ -69,12 +69,15 @@ func TestPgBouncerInTransactionMode(t *testing.T) {
 	})
 }
 
-func TestStricterSessionDefaults(t *testing.T) {
+func TestUnusualSessionSettings(t *testing.T) {
 	t.Parallel()
-	exercise(t, newWorld(t, func(c *pgxpool.Config) {
+	db := newWorld(t).DB
+	exercise(t, worldOn(t, db, db.Pool(t, fixture.ExecMode(pgx.QueryExecModeExec), func(c *pgxpool.Config) {
+		c.ConnConfig.RuntimeParams["bytea_output"] = "escape"
+		c.ConnConfig.RuntimeParams["DateStyle"] = "German"
 		c.ConnConfig.RuntimeParams["default_transaction_isolation"] = "serializable"
 		c.ConnConfig.RuntimeParams["client_min_messages"] = "debug5"
-	}))
+	})))
 }
 
 // settingsProbe collects the settings within the Store's transactions, where no handler runs.

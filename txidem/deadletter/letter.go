@@ -9,11 +9,14 @@ import (
 	"github.com/txidem/txidem-go/txidem"
 )
 
+// MaxSource is the limit of [Letter.Source], in bytes.
+const MaxSource = 1024
+
 // Letter is a message that a consumer gave up on. Ref, Key, Headers, Properties and Body are stored byte for byte, and a nil Key,
 // Body or field value stays distinct from an empty one.
 type Letter struct {
-	// Source names where the message came from, such as a queue. It selects the handler for a retry. It must be 1 to 1,024 bytes
-	// of UTF-8 without NUL.
+	// Source names where the message came from, such as a queue. It selects the handler for a retry. It must be UTF-8 without
+	// NUL, of 1 to [MaxSource] bytes.
 	Source string
 
 	// Ref identifies the message at its source, such as by partition and offset. It must not be empty.

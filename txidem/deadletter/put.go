@@ -72,7 +72,7 @@ func (s *Store) putArgs(l Letter) (pgx.NamedArgs, error) {
 }
 
 func validateSource(source string) error {
-	if err := msgid.Validate(source, maxName); err != nil {
+	if err := msgid.Validate(source, MaxSource); err != nil {
 		return fmt.Errorf("the source %q %w", msgid.Truncate(source), err)
 	}
 	return nil

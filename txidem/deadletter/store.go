@@ -81,11 +81,17 @@ func (s *Store) sql(statement string) string { return fmt.Sprintf(statement, s.t
 
 var reading, writing = withSettings(dbconn.ReadCommitted), withSettings(dbconn.ReadWrite)
 
-// withSettings frees the row locks of a frozen process, and disables cached plans: the table is empty until an incident fills it,
-// and a plan from before would scan all of it.
 func withSettings(opts pgx.TxOptions) pgx.TxOptions {
-	opts.BeginQuery += "; SET LOCAL plan_cache_mode = force_custom_plan" +
-		"; SET LOCAL idle_in_transaction_session_timeout = '" + sqlgen.Timeout(stallTimeout) + "'"
+	for _, setting := range []string{
+		// Frees the row locks of a frozen process.
+		"idle_in_transaction_session_timeout = '" + sqlgen.Timeout(stallTimeout) + "'",
+		// The table is empty until an incident fills it, and a plan cached before that would scan all of it.
+		"plan_cache_mode = force_custom_plan",
+		// The only text formats that pgx reads.
+		"bytea_output = hex", "DateStyle = ISO",
+	} {
+		opts.BeginQuery += "; SET LOCAL " + setting
+	}
 	return opts
 }
 
