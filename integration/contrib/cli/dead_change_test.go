@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/txidem/txidem-go/integration/harness/await"
+	"github.com/txidem/txidem-go/integration/harness/need"
 	"github.com/txidem/txidem-go/txidem/deadletter"
 )
 
@@ -88,6 +89,12 @@ func TestDeadRetryWithoutAConsumer(t *testing.T) {
 	r = d.interrupt(t, `SELECT count(retry_at) = 1101 FROM txidem_dead_letters`, "dead", "retry", "1200", "--wait", "1h")
 	assert.Equal(t, 130, r.code)
 	assert.Equal(t, "1 letter marked for retry\n", r.out)
+}
+
+func TestDeadRetryWarnsOfAStall(t *testing.T) {
+	need.FullRun(t) // it waits for the warning
+	t.Parallel()
+	fourLetters(t).fails(t, 6, strings.Fields("dead retry --all --wait 12s"), "warning", "is a consumer running")
 }
 
 func TestDeadReportsPartialCounts(t *testing.T) {

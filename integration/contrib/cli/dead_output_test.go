@@ -1,9 +1,12 @@
 package cli
 
 import (
+	"bufio"
 	"bytes"
 	"encoding/json"
 	"fmt"
+	"os"
+	"os/exec"
 	"regexp"
 	"strings"
 	"testing"
@@ -33,6 +36,33 @@ func TestDeadListPages(t *testing.T) {
 	assert.Equal(t, d.where(t, "true"), all)
 	assert.Nil(t, next)
 	assert.Equal(t, 1+2100, strings.Count(d.ok(t, "dead", "list", "--all"), "\n"))
+}
+
+// The first page does not fit into the pipe, so the command cannot finish before the signal.
+func TestDeadListResumesAfterAnInterrupt(t *testing.T) {
+	t.Parallel()
+	d := newLetterDB(t)
+	fillLetters(t, d.pool, 10_000)
+	path, err := binary()
+	require.NoError(t, err)
+	cmd := exec.CommandContext(t.Context(), path, "dead", "list", "--all", "--json")
+	cmd.Env = d.env
+	pipe, err := cmd.StdoutPipe()
+	require.NoError(t, err)
+	require.NoError(t, cmd.Start())
+	out := bufio.NewReader(pipe)
+	_, err = out.Peek(1)
+	require.NoError(t, err)
+	require.NoError(t, cmd.Process.Signal(os.Interrupt))
+	var answer struct {
+		Letters   []struct{}
+		NextAfter int `json:"next_after"`
+	}
+	require.NoError(t, json.NewDecoder(out).Decode(&answer))
+	require.Error(t, cmd.Wait())
+	assert.Equal(t, 130, cmd.ProcessState.ExitCode())
+	assert.Positive(t, answer.NextAfter)
+	assert.Len(t, answer.Letters, answer.NextAfter)
 }
 
 func TestDeadJSONKeys(t *testing.T) {

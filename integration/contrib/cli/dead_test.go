@@ -159,12 +159,33 @@ func TestDeadRejectsBadInput(t *testing.T) {
 	t.Parallel()
 	d := fourLetters(t)
 	for i, args := range [][]string{
-		{"--error", ""}, {"--id", ""}, {"--id", "a", "--id", ""}, {"--source", ""}, {"--cause", ""}, {"--consumer", ""},
-		{"--since", ""}, {"--before", ""}, {""}, {"payment-1"}, {"0"}, {"99999999999999999999"},
-		{"--before", "0"}, {"--before", "0d"}, {"--before", "d"}, {"--before", "-1d"}, {"--before", "2026-01-31"},
-		{"--before", "0001-01-01T00:00:00Z"}, {"--since", "1h", "--before", "2h"}, {"--before", "1d", "--before", "2d"},
-		{"--limit", "0"}, {"--limit", "-1"}, {"--after", "-1"}, {"--source", "a", "--source", "b"}, {"--source", "\xff"},
-		{"--consumer", strings.Repeat("x", 2000)}, {"--schema", strings.Repeat("x", 64)},
+		{"--error", ""},
+		{"--id", ""},
+		{"--id", "a", "--id", ""},
+		{"--source", ""},
+		{"--cause", ""},
+		{"--consumer", ""},
+		{"--since", ""},
+		{"--before", ""},
+		{""},
+		{"payment-1"},
+		{"0"},
+		{"99999999999999999999"},
+		{"--before", "0"},
+		{"--before", "0d"},
+		{"--before", "d"},
+		{"--before", "-1d"},
+		{"--before", "2026-01-31"},
+		{"--before", "0001-01-01T00:00:00Z"},
+		{"--since", "1h", "--before", "2h"},
+		{"--before", "1d", "--before", "2d"},
+		{"--limit", "0"},
+		{"--limit", "-1"},
+		{"--after", "-1"},
+		{"--source", "a", "--source", "b"},
+		{"--source", "\xff"},
+		{"--consumer", strings.Repeat("x", 2000)},
+		{"--schema", strings.Repeat("x", 64)},
 	} {
 		other := []string{"list", "show", "stats", "retry"}[i%4]
 		for _, command := range []string{"discard", other} {
@@ -176,7 +197,7 @@ func TestDeadRejectsBadInput(t *testing.T) {
 	}
 	d.rejects(t, 2, "dead discard --before 6m", "6mo", "6min")
 	d.rejects(t, 2, "dead retry --all --wait 0", "--wait")
-	d.fails(t, 0, []string{"dead", "list", "--cause", "permanant"}, "warning", "permanent")
+	d.fails(t, 0, []string{"dead", "list", "--cause", "perm"}, "warning", "permanent, exhausted, committed")
 	assert.Len(t, d.where(t, "retry_at IS NULL"), 4)
 }
 

@@ -35,8 +35,14 @@ Filters:
 
   --since and --before take a time, or an age such as 2h or 30d, and apply to the
   first failure. --error is case-sensitive and has no wildcards. It matches part
-  of the latest error, or a pattern from txidem dead stats. The causes are
-  undecodable (the body), permanent (the error) and exhausted (too many retries).`
+  of the latest error, or a pattern from txidem dead stats.
+
+Causes:
+  undecodable   the body could not be decoded
+  permanent     the handler's error was not retryable
+  exhausted     the consumer gave up after repeated failures
+  committed     the handler ended its own transaction, so part of its work may
+                have taken effect; a retry that finds a duplicate keeps the letter`
 
 func newDead(a *app) *cobra.Command {
 	c := &cobra.Command{

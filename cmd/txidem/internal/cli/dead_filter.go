@@ -26,7 +26,9 @@ type letterFlags struct {
 	all           bool
 }
 
-var causes = []string{string(txidem.CauseUndecodable), string(txidem.CausePermanent), string(txidem.CauseExhausted)}
+var causes = []string{
+	string(txidem.CauseUndecodable), string(txidem.CausePermanent), string(txidem.CauseExhausted), string(deadletter.CauseCommitted),
+}
 
 func (f *letterFlags) addFlags(c *cobra.Command, limitHelp, allHelp string) {
 	flags := c.Flags()
@@ -40,7 +42,7 @@ func (f *letterFlags) addFlags(c *cobra.Command, limitHelp, allHelp string) {
 	flags.Var((*singleFlag)(&f.filter.Cause), "cause", "only letters with this `cause`")
 	flags.Var(&f.since, "since", "only letters that failed at or after this `time` or age")
 	flags.Var(&f.before, "before", "only letters that failed before this `time` or age")
-	flags.Int64Var(&f.filter.After, "after", 0, "only letters with a greater `number`")
+	flags.Int64Var(&f.filter.After, "after", 0, "only letters after the one with this `number`, for paging")
 	flags.IntVar(&f.filter.Limit, "limit", 0, limitHelp)
 	flags.BoolVar(&f.all, "all", false, allHelp)
 	complete(c, "cause", causes...)

@@ -60,7 +60,7 @@ func (l *listing) print(c *cobra.Command, s selection) error {
 		return err
 	case l.json:
 		l.endJSON(w, next)
-	case err != nil:
+	case next != 0 && err != nil:
 		notef(c, "the list is incomplete: continue with --after %d", next)
 	case next != 0:
 		notef(c, "more letters match: use --after %d for the next page, or --all", next)

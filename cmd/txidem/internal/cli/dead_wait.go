@@ -54,25 +54,27 @@ func (w *retryWatch) mark(ctx context.Context, f deadletter.Filter) (int64, erro
 func (w *retryWatch) wait(c *cobra.Command, bar *progress, timeout time.Duration) (*retryResult, error) {
 	defer bar.end()
 	ctx, deadline := c.Context(), time.Now().Add(timeout)
-	stall := time.After(retryStall)
-	var finished int64
+	stall := time.NewTimer(retryStall)
+	defer stall.Stop()
+	var finished, done int64 // letters in the finished batches, and in all
 	for pending := w.batches; len(pending) > 0 && time.Now().Before(deadline); {
 		state, err := w.tally(ctx, pending[:1])
 		if err != nil {
 			return nil, err
 		}
-		done := finished + int64(len(pending[0])) - state.Marked
+		if now := finished + int64(len(pending[0])) - state.Marked; now != done {
+			done = now
+			stall.Reset(retryStall)
+		}
 		bar.set(min(done, w.total), w.total)
 		if state.Marked == 0 {
 			pending, finished = pending[1:], done
 			continue
 		}
 		select {
-		case <-stall:
-			if done == 0 {
-				bar.end()
-				notef(c, "warning: the first letters are still marked after %s: is their consumer running?", retryStall)
-			}
+		case <-stall.C:
+			bar.end()
+			notef(c, "warning: the next letters are still marked after %s: is a consumer running for their source?", retryStall)
 		case <-ctx.Done(): // the next query fails
 		case <-time.After(retryPoll):
 		}
