@@ -13,8 +13,9 @@
 // Messages are extended with InProgress while a handler runs, so AckWait only determines how soon the messages of a crashed
 // worker are redelivered.
 //
-// To send a dead letter back, publish its body and all its headers to the subject in [HeaderSubject]. [Consume] restores the
-// original Nats-Msg-Id before it calls the handler.
+// With [Config.DeadLetterStore], dead letters go to PostgreSQL instead, and [Consume] passes those that are marked for retry to
+// the handler. Otherwise, to send a dead letter back, publish its body and all its headers to the subject in [HeaderSubject].
+// Consume restores the original Nats-Msg-Id before it calls the handler.
 //
 // The README lists the required settings and permissions.
 package natstx

@@ -9,6 +9,9 @@
 // [Config.DeadLetter] with the reason. The original is acked only after the broker has confirmed its replacement, so a broken
 // connection can duplicate a message but not lose it.
 //
+// With [Config.DeadLetterStore], dead letters go to PostgreSQL without a publish, and [Consume] passes those that are marked for
+// retry to the handler.
+//
 // While the database is unavailable, the consumer pauses and holds its messages. That spends neither [Config.GiveUpAfter] nor
 // the queue's delivery limit.
 //
