@@ -33,6 +33,7 @@ const (
 	permanent     defect = "permanent"
 	failing       defect = "failing"
 	misuse        defect = "misuse"
+	committing    defect = "committing"
 	missingColumn defect = "missing column"
 	panicking     defect = "panicking"
 	exiting       defect = "exiting"
@@ -50,6 +51,9 @@ func book(ctx context.Context, tx pgx.Tx, p Payment) error {
 		return errors.New("card declined")
 	case misuse:
 		return tx.Commit(ctx)
+	case committing:
+		_, err := tx.Conn().Exec(ctx, `COMMIT`)
+		return err
 	case missingColumn:
 		_, err := tx.Exec(ctx, `SELECT currency FROM booked`)
 		return err

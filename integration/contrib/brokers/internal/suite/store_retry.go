@@ -90,6 +90,21 @@ func storeCauses(t *testing.T, b Broker) {
 	w.requireEffects([]string{"1"})
 }
 
+// storeHalfCommitted retries a message whose handler committed by itself. The retry finds a duplicate, but the effect may be
+// incomplete, so the letter stays.
+func storeHalfCommitted(t *testing.T, b Broker) {
+	t.Helper()
+	w := newWorld(t, b).withStore()
+	w.Publish(slices.Concat(payments(committing, "0"), payments(none, ids(1, 4)...)))
+	c := w.consume(w.handle)
+	require.Equal(t, deadletter.CauseCommitted, w.awaitStored(c, 1)[0].Cause)
+	left := w.retryAll(c)
+	require.Len(t, left, 1)
+	require.Contains(t, left[0].Error, "only part of its work")
+	require.NoError(t, c.stop())
+	w.requireEffects(ids(0, 4))
+}
+
 // withoutDefect is the handler of a fixed release.
 func (w *world) withoutDefect(ctx context.Context, p Payment) error {
 	return w.handle(ctx, Payment{ID: p.ID})

@@ -92,6 +92,7 @@ func Run(t *testing.T, b Broker) {
 		"RoundTrips":               roundTrips,
 		"Store/Retry":              storeRetry,
 		"Store/Causes":             storeCauses,
+		"Store/HalfCommitted":      storeHalfCommitted,
 		"Store/Unavailable":        storeUnavailable,
 		"Store/TooLarge":           storeTooLarge,
 		"Store/TableMissing":       storeTableMissing,
