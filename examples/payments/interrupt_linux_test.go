@@ -26,11 +26,18 @@ type family struct {
 // startFamily starts the program with more work than a test waits for, and returns when its workers are there.
 func startFamily(t *testing.T) *family {
 	t.Helper()
+	f := startWith(t, "-messages", "5000", "-workers", "2", "-kills", "200")
+	await.Until(t, "the workers", func() bool { return len(f.workers(t)) >= 2 })
+	return f
+}
+
+func startWith(t *testing.T, args ...string) *family {
+	t.Helper()
 	temp, err := os.MkdirTemp("", "payments-test-")
 	require.NoError(t, err)
 	t.Cleanup(func() { assert.NoError(t, os.RemoveAll(temp)) })
 	require.NoError(t, os.Chmod(temp, 0o755)) // the server of a root user runs under another account
-	f := &family{cmd: program(t, "-messages", "5000", "-workers", "2", "-kills", "200"), temp: temp}
+	f := &family{cmd: program(t, args...), temp: temp}
 	f.cmd.Env = append(f.cmd.Env, "TMPDIR="+temp)
 	stdout, err := f.cmd.StdoutPipe()
 	require.NoError(t, err)
@@ -39,7 +46,6 @@ func startFamily(t *testing.T) *family {
 
 	lines := bufio.NewScanner(stdout)
 	require.True(t, lines.Scan(), "the line that says which server was taken")
-	await.Until(t, "the workers", func() bool { return len(f.workers(t)) >= 2 })
 	return f
 }
 
@@ -90,17 +96,33 @@ func TestInterruptLeavesNothingBehind(t *testing.T) {
 	for _, sig := range []syscall.Signal{syscall.SIGINT, syscall.SIGTERM} {
 		t.Run(sig.String(), func(t *testing.T) {
 			t.Parallel()
-			f := startFamily(t)
-			require.NoError(t, f.cmd.Process.Signal(sig))
-			var exit *exec.ExitError
-			require.ErrorAs(t, f.cmd.Wait(), &exit)
-			assert.Equal(t, exitInterrupted, exit.ExitCode())
-			assert.Empty(t, f.members(t), "processes left")
-			entries, err := os.ReadDir(f.temp)
-			require.NoError(t, err)
-			assert.Empty(t, entries, "files left")
+			startFamily(t).interrupt(t, sig)
 		})
 	}
+}
+
+func TestInterruptWhileTheCLIIsBuilt(t *testing.T) {
+	t.Parallel()
+	f := startWith(t, "-messages", "1", "-workers", "1", "-kills", "0")
+	await.Until(t, "the work directory of go build", func() bool {
+		found, err := filepath.Glob(filepath.Join(f.temp, "txidem-cli-*", "go-build*"))
+		require.NoError(t, err)
+		return len(found) > 0
+	})
+	f.interrupt(t, syscall.SIGTERM)
+}
+
+// interrupt signals the program, and asserts that it leaves nothing behind.
+func (f *family) interrupt(t *testing.T, sig syscall.Signal) {
+	t.Helper()
+	require.NoError(t, f.cmd.Process.Signal(sig))
+	var exit *exec.ExitError
+	require.ErrorAs(t, f.cmd.Wait(), &exit)
+	assert.Equal(t, exitInterrupted, exit.ExitCode())
+	assert.Empty(t, f.members(t), "processes left")
+	entries, err := os.ReadDir(f.temp)
+	require.NoError(t, err)
+	assert.Empty(t, entries, "files left")
 }
 
 func TestNoWorkerSurvivesAKilledParent(t *testing.T) {

@@ -20,7 +20,7 @@ import (
 // The exit statuses.
 const (
 	exitOK          = 0
-	exitFault       = 1   // the transactional handler did not charge exactly once, or a receipt is missing
+	exitFault       = 1   // the transactional handler did not charge exactly once, or a receipt or a retry is missing
 	exitNotRun      = 2   // the demo could not be run to its end, or the command line is wrong
 	exitInterrupted = 130 // as shells report a program that Ctrl-C has ended
 )
@@ -64,10 +64,10 @@ func run(args []string) int {
 	defer stop()
 	context.AfterFunc(ctx, stop) // a second Ctrl-C does not wait for the clean end
 
-	results, err := demo.Run(ctx, cfg)
+	found, err := demo.Run(ctx, cfg)
 	switch {
 	case err == nil:
-		return report(results)
+		return report(found)
 	case ctx.Err() != nil:
 		fmt.Fprintf(os.Stderr, "payments: interrupted: %v\n", err)
 		return exitInterrupted
@@ -76,8 +76,22 @@ func run(args []string) int {
 	}
 }
 
-// report prints the table and the verdict on it.
-func report(results []demo.Result) int {
+// report prints what the demo found, up to the first check that failed.
+func report(found demo.Report) int {
+	if status := reportHandlers(found.Results); status != exitOK {
+		return status
+	}
+	fmt.Printf("\n%s\n", found.Recovery)
+	if err := found.Recovery.Verdict(); err != nil {
+		fmt.Printf("FAILED: %v\n", err)
+		return exitFault
+	}
+	fmt.Println("ok: no dead letter is left, each payment is charged once, and the ledger balances")
+	return exitOK
+}
+
+// reportHandlers prints the tables and the verdict on them.
+func reportHandlers(results []demo.Result) int {
 	fmt.Println()
 	if err := demo.WriteTables(os.Stdout, results); err != nil {
 		return notRun(err)

@@ -48,7 +48,11 @@ func program(t *testing.T, args ...string) *exec.Cmd {
 // output runs the program to its end.
 func output(t *testing.T, args ...string) (stdout, stderr string, status int) {
 	t.Helper()
-	cmd := program(t, args...)
+	return outputOf(t, program(t, args...))
+}
+
+func outputOf(t *testing.T, cmd *exec.Cmd) (stdout, stderr string, status int) {
+	t.Helper()
 	var out, complaints bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &out, &complaints
 	err := cmd.Run()
@@ -128,14 +132,32 @@ func TestThreeHandlersUnderKills(t *testing.T) {
 	leased := receiptCounts(t, stdout, "(WrapLease)")
 	assert.Equal(t, leased["killed"], leased["twice"], "nothing but a kill mails again")
 	assert.LessOrEqual(t, leased["mailed"], messages+kills)
+	assertRecovered(t, stdout, byCLI)
 }
 
+// The two ways in which the demo marks the dead letters.
+const (
+	byCLI     = "\n$ txidem dead retry --consumer ledger --all --wait 30s --schema payments_bug_"
+	byLibrary = "\nInstead of txidem dead retry, Store.Retry marked "
+)
+
+func assertRecovered(t *testing.T, stdout, how string) {
+	t.Helper()
+	assert.Regexp(t, `After the buggy release:\n  \d\d charges for 100 payments, [1-9]\S+ not collected, [1-9]\d* dead letters`, stdout)
+	assert.Contains(t, stdout, how)
+	assert.Regexp(t, `100 charges for 100 payments, 0\.00 not collected, 0 dead letters\n\nok: .* the ledger balances\n$`, stdout)
+}
+
+// It runs outside the clone, where the CLI cannot be built.
 func TestWithoutKills(t *testing.T) {
 	t.Parallel()
-	stdout, stderr, status := output(t, "-messages", "20", "-workers", "1", "-kills", "0")
+	cmd := program(t, "-messages", "20", "-workers", "1", "-kills", "0")
+	cmd.Dir, cmd.Env = t.TempDir(), append(cmd.Env, "GOWORK=off")
+	stdout, stderr, status := outputOf(t, cmd)
 	require.Equal(t, exitOK, status, "%s%s", stdout, stderr)
 	assert.Zero(t, chargeCounts(t, stdout, "(Wrap)")["killed"])
 	assert.Equal(t, 20, receiptCounts(t, stdout, "(WrapLease)")["mailed"])
+	assertRecovered(t, stdout, byLibrary)
 }
 
 // TestOtherBrokers is a small run with each broker that the other tests do not use.
@@ -157,6 +179,7 @@ func TestOtherBrokers(t *testing.T) {
 			transactional := chargeCounts(t, stdout, "(Wrap)")
 			assert.Equal(t, 20, transactional["charges"])
 			assert.Equal(t, 2, transactional["killed"])
+			assertRecovered(t, stdout, byCLI)
 		})
 	}
 }
@@ -213,8 +236,9 @@ func TestStatusOfAResult(t *testing.T) {
 	t.Parallel()
 	exact := demo.Result{Mode: worker.Transactional, Messages: 2, Charges: 2}
 	twice := demo.Result{Mode: worker.Transactional, Messages: 2, Charges: 3, Twice: 1}
-	assert.Equal(t, exitOK, report([]demo.Result{exact}))
-	assert.Equal(t, exitFault, report([]demo.Result{twice}))
+	assert.Equal(t, exitOK, reportHandlers([]demo.Result{exact}))
+	assert.Equal(t, exitFault, reportHandlers([]demo.Result{twice}))
+	assert.Equal(t, exitFault, report(demo.Report{Results: []demo.Result{exact}}), "no dead letter was retried")
 }
 
 func TestCommandLine(t *testing.T) {

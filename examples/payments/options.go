@@ -16,6 +16,7 @@ const usage = `Processes a queue of payments while killing worker processes, onc
 three handlers: no deduplication, a seen-set (txidem.WrapSeen) and a transaction
 (txidem.Wrap). Each charge is followed by an email receipt, which the third
 handler sends under a lease. Prints the duplicate and lost charges and receipts.
+Finally a bug dead-letters some payments, and txidem dead retry recovers them.
 
 Exit status: 0 if the transactional handler passed every check, 1 if it did not,
 2 if the demo could not run, 130 if it was interrupted.

@@ -6,6 +6,7 @@ import (
 	"context"
 
 	"github.com/txidem/txidem-go/examples/payments/payment"
+	"github.com/txidem/txidem-go/txidem/deadletter"
 )
 
 // Broker is a running broker.
@@ -28,7 +29,8 @@ type Queue struct {
 	Place   int // of the worker among those that work at a time; one that replaces another has its place
 }
 
-// Consume has handle process the messages of the queue, one at a time, until ctx ends.
-func (q Queue) Consume(ctx context.Context, handle payment.Handler) error {
-	return kinds[q.Kind].consume(ctx, q, handle)
+// Consume has handle process the messages of the queue, one at a time, until ctx ends. Dead letters go to the store, so
+// no broker has a dead-letter queue.
+func (q Queue) Consume(ctx context.Context, store *deadletter.Store, handle payment.Handler) error {
+	return kinds[q.Kind].consume(ctx, q, store, handle)
 }

@@ -13,22 +13,20 @@ import (
 	kafkatx "github.com/txidem/txidem-go/contrib/kafka"
 	"github.com/txidem/txidem-go/examples/payments/payment"
 	"github.com/txidem/txidem-go/integration/harness/kafkaserver"
+	"github.com/txidem/txidem-go/txidem/deadletter"
 )
 
-// The topic for dead letters, and how many partitions there are for the workers to share.
-const (
-	kafkaDead       = "dead"
-	kafkaPartitions = 12
-)
+// kafkaPartitions is how many partitions there are for the workers to share.
+const kafkaPartitions = 12
 
 // consumeKafka sets an InstanceID, so that a replacement worker takes over a killed worker's partitions immediately.
-func consumeKafka(ctx context.Context, q Queue, handle payment.Handler) error {
+func consumeKafka(ctx context.Context, q Queue, store *deadletter.Store, handle payment.Handler) error {
 	return kafkatx.Consume(ctx, []kgo.Opt{
 		kgo.SeedBrokers(q.Address),
 		kgo.ConsumerGroup(q.Name),
 		kgo.ConsumeTopics(q.Name),
 		kgo.InstanceID(fmt.Sprintf("worker-%d", q.Place)),
-	}, kafkatx.JSON(handle), &kafkatx.Config{DeadLetter: kafkaDead})
+	}, kafkatx.JSON(handle), &kafkatx.Config{DeadLetterStore: store})
 }
 
 // kafkaBroker is a kfake inside this process: it speaks Kafka's protocol, but is not Kafka.
@@ -44,7 +42,7 @@ func startKafka(context.Context) (Broker, error) {
 }
 
 func (b *kafkaBroker) start() (err error) {
-	b.cluster, err = kafkaserver.Embed(kfake.SeedTopics(1, kafkaDead))
+	b.cluster, err = kafkaserver.Embed()
 	if err != nil {
 		return err
 	}

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/txidem/txidem-go/examples/payments/payment"
+	"github.com/txidem/txidem-go/txidem/deadletter"
 )
 
 // Kind is a kind of broker, as the command line names it.
@@ -23,7 +24,7 @@ const Default Kind = "nats"
 var kinds = map[Kind]struct {
 	title   string
 	start   func(context.Context) (Broker, error)
-	consume func(context.Context, Queue, payment.Handler) error
+	consume func(context.Context, Queue, *deadletter.Store, payment.Handler) error
 }{
 	"nats":     {"NATS JetStream (in-process)", startNATS, consumeNATS},
 	"rabbitmq": {"RabbitMQ (temporary server)", startRabbitMQ, consumeRabbitMQ},

@@ -12,12 +12,13 @@ import (
 	natstx "github.com/txidem/txidem-go/contrib/nats"
 	"github.com/txidem/txidem-go/examples/payments/payment"
 	"github.com/txidem/txidem-go/integration/harness/natsserver"
+	"github.com/txidem/txidem-go/txidem/deadletter"
 )
 
 // natsConsumer is the name of the one durable consumer of every stream.
 const natsConsumer = "ledger"
 
-func consumeNATS(ctx context.Context, q Queue, handle payment.Handler) error {
+func consumeNATS(ctx context.Context, q Queue, store *deadletter.Store, handle payment.Handler) error {
 	conn, err := nats.Connect(q.Address)
 	if err != nil {
 		return err
@@ -31,7 +32,7 @@ func consumeNATS(ctx context.Context, q Queue, handle payment.Handler) error {
 	if err != nil {
 		return err
 	}
-	return natstx.Consume(ctx, js, consumer, natstx.JSON(handle), &natstx.Config{DeadLetter: "dead." + q.Name})
+	return natstx.Consume(ctx, js, consumer, natstx.JSON(handle), &natstx.Config{DeadLetterStore: store})
 }
 
 // natsBroker is a server inside this process.
@@ -42,12 +43,12 @@ type natsBroker struct {
 	js     jetstream.JetStream
 }
 
-func startNATS(ctx context.Context) (Broker, error) {
+func startNATS(context.Context) (Broker, error) {
 	b := &natsBroker{}
-	return b, b.start(ctx)
+	return b, b.start()
 }
 
-func (b *natsBroker) start(ctx context.Context) (err error) {
+func (b *natsBroker) start() (err error) {
 	if b.folder, err = newFolder(); err != nil {
 		return err
 	}
@@ -57,10 +58,7 @@ func (b *natsBroker) start(ctx context.Context) (err error) {
 	if b.conn, err = nats.Connect(b.Address()); err != nil {
 		return err
 	}
-	if b.js, err = jetstream.New(b.conn); err != nil {
-		return err
-	}
-	_, err = b.js.CreateStream(ctx, jetstream.StreamConfig{Name: "DEAD", Subjects: []string{"dead.>"}})
+	b.js, err = jetstream.New(b.conn)
 	return err
 }
 

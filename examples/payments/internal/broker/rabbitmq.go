@@ -9,14 +9,12 @@ import (
 
 	rabbitmqtx "github.com/txidem/txidem-go/contrib/rabbitmq"
 	"github.com/txidem/txidem-go/examples/payments/payment"
+	"github.com/txidem/txidem-go/txidem/deadletter"
 )
 
-// rabbitDead is the queue for dead letters.
-const rabbitDead = "dead"
-
-func consumeRabbitMQ(ctx context.Context, q Queue, handle payment.Handler) error {
+func consumeRabbitMQ(ctx context.Context, q Queue, store *deadletter.Store, handle payment.Handler) error {
 	dial := func() (*amqp.Connection, error) { return amqp.Dial(q.Address) }
-	return rabbitmqtx.Consume(ctx, dial, q.Name, rabbitmqtx.JSON(handle), &rabbitmqtx.Config{DeadLetter: rabbitDead})
+	return rabbitmqtx.Consume(ctx, dial, q.Name, rabbitmqtx.JSON(handle), &rabbitmqtx.Config{DeadLetterStore: store})
 }
 
 // rabbitBroker is a server of our own.
@@ -41,7 +39,7 @@ func (b *rabbitBroker) start(ctx context.Context) (err error) {
 	if b.channel, err = b.conn.Channel(); err != nil {
 		return err
 	}
-	return errors.Join(b.declare(rabbitDead), b.channel.Confirm(false))
+	return b.channel.Confirm(false)
 }
 
 func (b *rabbitBroker) Address() string { return b.server.URL() }

@@ -10,6 +10,7 @@ import (
 	redistx "github.com/txidem/txidem-go/contrib/redisstreams"
 	"github.com/txidem/txidem-go/examples/payments/payment"
 	"github.com/txidem/txidem-go/integration/harness/redisserver"
+	"github.com/txidem/txidem-go/txidem/deadletter"
 )
 
 // The one consumer group of every stream, and the field of an entry that has the message.
@@ -18,14 +19,14 @@ const (
 	redisField = "data"
 )
 
-func consumeRedis(ctx context.Context, q Queue, handle payment.Handler) error {
+func consumeRedis(ctx context.Context, q Queue, store *deadletter.Store, handle payment.Handler) error {
 	client := redis.NewClient(&redis.Options{Addr: q.Address})
 	defer client.Close() //nolint:errcheck // what it had to say was answered
 	return redistx.Consume(ctx, client, redistx.JSON(redisField, handle), &redistx.Config{
-		Stream:     q.Name,
-		Group:      redisGroup,
-		DeadLetter: q.Name + ":dead",
-		MinIdle:    2 * time.Second, // short, so that the message of a killed worker comes back soon
+		Stream:          q.Name,
+		Group:           redisGroup,
+		DeadLetterStore: store,
+		MinIdle:         2 * time.Second, // short, so that the message of a killed worker comes back soon
 	})
 }
 

@@ -11,7 +11,7 @@ import (
 	"github.com/txidem/txidem-go/examples/payments/internal/worker"
 )
 
-// demo is what the three runs share.
+// demo is what the runs share.
 type demo struct {
 	config   Config
 	plan     Plan
@@ -21,41 +21,43 @@ type demo struct {
 	database *database
 }
 
-// Run works the queue with each of the handlers and returns a Result for each. When it returns, also after ctx has
+// Run works the queue with each of the handlers and then recovers from a buggy release. When it returns, also after ctx has
 // ended, no process is left and everything it made is removed.
-func Run(ctx context.Context, cfg Config) (_ []Result, err error) {
+func Run(ctx context.Context, cfg Config) (_ Report, err error) {
 	d := &demo{config: cfg, plan: NewPlan(cfg.Seed, cfg.Messages, cfg.Kills)}
 	if d.bodies, err = d.plan.Bodies(time.Now()); err != nil {
-		return nil, err
+		return Report{}, err
 	}
 	if d.database, err = openDatabase(ctx, cfg.DSN); err != nil {
-		return nil, err
+		return Report{}, err
 	}
 	defer func() { err = errors.Join(err, d.database.stop()) }()
 	if d.broker, err = cfg.Broker.Start(ctx); err != nil {
-		return nil, err
+		return Report{}, err
 	}
 	defer func() { err = errors.Join(err, d.broker.Stop()) }()
 	if d.mailbox, err = mailbox.Start(); err != nil {
-		return nil, err
+		return Report{}, err
 	}
 	defer func() { err = errors.Join(err, d.mailbox.Stop()) }()
 	if err := d.announce(); err != nil {
-		return nil, err
+		return Report{}, err
 	}
 	return d.runAll(ctx)
 }
 
-func (d *demo) runAll(ctx context.Context) ([]Result, error) {
-	var results []Result
+func (d *demo) runAll(ctx context.Context) (report Report, err error) {
 	for _, mode := range worker.Modes() {
 		r, err := d.run(ctx, mode)
 		if err != nil {
-			return nil, fmt.Errorf("%s: %w", mode.Title(), err)
+			return Report{}, fmt.Errorf("%s: %w", mode.Title(), err)
 		}
-		results = append(results, r)
+		report.Results = append(report.Results, r)
 	}
-	return results, nil
+	if report.Recovery, err = d.recoverFromBug(ctx); err != nil {
+		return Report{}, fmt.Errorf("dead letters: %w", err)
+	}
+	return report, nil
 }
 
 // announce says what is used, and how to use it again.
@@ -88,17 +90,27 @@ func (d *demo) run(ctx context.Context, mode worker.Mode) (_ Result, err error) 
 
 // drain has workers process the queue.
 func (d *demo) drain(ctx context.Context, mode worker.Mode, schema string) (*shift, error) {
-	s := newShift(d.broker, worker.Config{
+	s := newShift(d.unacked(mode), d.workerConfig(mode, schema), d.plan.Kills)
+	bar := newProgress(d.config.Progress, mode.Title(), len(d.bodies))
+	defer bar.end()
+	return s, s.work(ctx, d.config.Workers, func(left int) { bar.set(len(d.bodies) - left) })
+}
+
+// unacked is the backlog of a mode's queue.
+func (d *demo) unacked(mode worker.Mode) backlog {
+	return func(ctx context.Context) (int, error) { return d.broker.Left(ctx, string(mode)) }
+}
+
+// workerConfig is for a worker on the mode's queue.
+func (d *demo) workerConfig(mode worker.Mode, schema string) worker.Config {
+	return worker.Config{
 		Mode:       mode,
 		Queue:      broker.Queue{Kind: d.config.Broker, Address: d.broker.Address(), Name: string(mode)},
 		DSN:        d.database.dsn,
 		Schema:     schema,
 		MailServer: d.mailbox.Addr(),
 		Seed:       d.config.Seed,
-	}, d.plan.Kills)
-	bar := newProgress(d.config.Progress, mode.Title(), len(d.bodies))
-	defer bar.end()
-	return s, s.work(ctx, d.config.Workers, func(left int) { bar.set(len(d.bodies) - left) })
+	}
 }
 
 // result looks at the tables once all workers are gone.

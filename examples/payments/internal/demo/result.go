@@ -6,6 +6,12 @@ import (
 	"github.com/txidem/txidem-go/examples/payments/internal/worker"
 )
 
+// Report is everything that the demo found.
+type Report struct {
+	Results  []Result // one per handler
+	Recovery Recovery
+}
+
 // Result is one row of the table: what a handler did with the queue.
 type Result struct {
 	Mode        worker.Mode // says which handler

@@ -25,7 +25,7 @@ type schema struct {
 	pool *pgxpool.Pool // with the schema as its search_path
 }
 
-// createSchema makes a schema with the tables of the business and the record table of txidem.
+// createSchema makes a schema with the tables of the business and those of txidem.
 func createSchema(ctx context.Context, dsn string, mode worker.Mode) (*schema, error) {
 	cfg, err := pgxpool.ParseConfig(dsn)
 	if err != nil {
@@ -52,7 +52,7 @@ func (s *schema) createTables(ctx context.Context) error {
 	if err := payment.CreateTables(ctx, s.pool); err != nil {
 		return fmt.Errorf("create the tables in schema %s: %w", s.name, err)
 	}
-	_, err := migrations.Apply(ctx, s.pool, &migrations.Config{Schema: s.name})
+	_, err := migrations.Apply(ctx, s.pool, &migrations.Config{Schema: s.name, DeadLetters: true})
 	return err
 }
 

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/txidem/txidem-go/examples/payments/internal/broker"
 	"github.com/txidem/txidem-go/examples/payments/internal/fleet"
 	"github.com/txidem/txidem-go/examples/payments/internal/worker"
 )
@@ -15,9 +14,12 @@ const (
 	stallLimit = 30 * time.Second // without a single ack
 )
 
+// backlog returns how many messages the workers have yet to finish.
+type backlog func(context.Context) (int, error)
+
 // shift is one run's work: workers drain a queue while some of them are killed. It is used by one goroutine.
 type shift struct {
-	broker broker.Broker
+	left   backlog
 	config worker.Config // of every worker
 	kills  []Kill        // that are still to come
 	fleet  *fleet.Fleet
@@ -34,9 +36,9 @@ type shift struct {
 	lastFailure string
 }
 
-func newShift(b broker.Broker, config worker.Config, kills []Kill) *shift {
+func newShift(left backlog, config worker.Config, kills []Kill) *shift {
 	return &shift{
-		broker:  b,
+		left:    left,
 		config:  config,
 		kills:   kills,
 		fleet:   fleet.New(),
@@ -47,15 +49,28 @@ func newShift(b broker.Broker, config worker.Config, kills []Kill) *shift {
 	}
 }
 
-// work starts the workers and returns when the broker says that nothing is left. No worker is there then, nor after
-// an error.
+// work starts the workers and returns when nothing is left. No worker is there then, nor after an error.
 func (s *shift) work(ctx context.Context, workers int, progress func(left int)) error {
-	defer s.fleet.Stop(s.note)
+	defer s.stop()
+	if err := s.start(workers); err != nil {
+		return err
+	}
+	return s.await(ctx, progress)
+}
+
+func (s *shift) start(workers int) error {
 	for range workers {
 		if err := s.fleet.Start(s.config); err != nil {
 			return err
 		}
 	}
+	return nil
+}
+
+func (s *shift) stop() { s.fleet.Stop(s.note) }
+
+// await follows the workers until nothing is left.
+func (s *shift) await(ctx context.Context, progress func(left int)) error {
 	poll := time.NewTicker(pollEvery)
 	defer poll.Stop()
 	var err error
@@ -74,11 +89,11 @@ func (s *shift) work(ctx context.Context, workers int, progress func(left int)) 
 	return err
 }
 
-// poll asks the broker how much is left. It is an error when that has not become less for long.
+// poll asks how much is left. It is an error when that has not become less for long.
 func (s *shift) poll(ctx context.Context, progress func(left int)) (drained bool, err error) {
-	left, err := s.broker.Left(ctx, s.config.Queue.Name)
+	left, err := s.left(ctx)
 	if err != nil {
-		return false, fmt.Errorf("ask the broker how many messages are left: %w", err)
+		return false, fmt.Errorf("count the messages that are left: %w", err)
 	}
 	progress(left)
 	if left > 0 && s.stall.tooLong(left) {

@@ -1,4 +1,4 @@
-// Package worker is the child process of the demo: it consumes a queue with one of the three handlers and tells its
+// Package worker is the child process of the demo: it consumes a queue with one of the handlers and tells its
 // parent how far it has come.
 package worker
 

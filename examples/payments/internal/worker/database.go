@@ -2,23 +2,24 @@ package worker
 
 import (
 	"context"
-	"io"
 	"time"
 
+	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/txidem/txidem-go/txidem"
+	"github.com/txidem/txidem-go/txidem/deadletter"
 )
 
-// openPool connects to the run's schema. One connection is enough for one message at a time.
-func openPool(ctx context.Context, cfg Config, reports io.Writer) (*pgxpool.Pool, error) {
+// openPool connects to the run's schema. One connection is enough for one message at a time, and for the store.
+func openPool(ctx context.Context, cfg Config, tracer pgx.QueryTracer) (*pgxpool.Pool, error) {
 	pc, err := pgxpool.ParseConfig(cfg.DSN)
 	if err != nil {
 		return nil, err
 	}
 	pc.MaxConns = 1
 	pc.ConnConfig.RuntimeParams["search_path"] = cfg.Schema
-	pc.ConnConfig.Tracer = commitTracer{reports}
+	pc.ConnConfig.Tracer = tracer
 	return pgxpool.NewWithConfig(ctx, pc)
 }
 
@@ -47,4 +48,9 @@ func NewGuard(ctx context.Context, pool *pgxpool.Pool, schema, consumer string) 
 		return nil, err
 	}
 	return guard, guard.Check(ctx)
+}
+
+// NewStore returns the store for the dead letters of a run.
+func NewStore(pool *pgxpool.Pool, schema string) (*deadletter.Store, error) {
+	return deadletter.New(pool, &deadletter.Config{Consumer: Ledger, Schema: schema})
 }

@@ -17,9 +17,10 @@ const (
 	Plain         Mode = "plain"
 	SeenSet       Mode = "seen"
 	Transactional Mode = "tx"
+	Buggy         Mode = "bug" // Transactional, but it dead-letters the payments above BugLimit
 )
 
-// Modes returns all modes, from the weakest to the strongest.
+// Modes returns the modes that the demo compares, from the weakest to the strongest.
 func Modes() []Mode { return []Mode{Plain, SeenSet, Transactional} }
 
 // Title names the mode for people.
@@ -31,6 +32,8 @@ func (m Mode) Title() string {
 		return "Seen-set (WrapSeen)"
 	case Transactional:
 		return "Transaction (Wrap)"
+	case Buggy:
+		return "Buggy release"
 	}
 	return string(m)
 }
@@ -53,6 +56,8 @@ func (m Mode) handler(pool *pgxpool.Pool, ledger, receipts *txidem.Guard, mail p
 		return payment.InTurn(payment.SeenSet(pool, ledger), payment.SeenReceipts(receipts, mail)), nil
 	case Transactional:
 		return payment.InTurn(payment.Transactional(ledger), payment.Receipts(receipts, mail)), nil
+	case Buggy:
+		return payment.InTurn(withBug(ledger), payment.Receipts(receipts, mail)), nil
 	}
 	return nil, fmt.Errorf("worker: unknown mode %q", string(m))
 }

@@ -16,7 +16,7 @@ const (
 	Committed Stage = "committed" // PostgreSQL has confirmed the COMMIT of the delivery's effect
 	Mailing   Stage = "mailing"   // the next step is to mail the receipt for the message whose id follows
 	Acking    Stage = "acking"    // the next step is the ack
-	Failed    Stage = "failed"    // the delivery failed with the error that follows; the broker delivers it again
+	Failed    Stage = "failed"    // the delivery failed with the error that follows
 )
 
 // Report is one line that a worker writes to its standard output.

@@ -33,18 +33,22 @@ func TestCommitTracerReportsNothingButCommits(t *testing.T) {
 	tests := map[string]struct {
 		tag  string
 		err  error
+		idle bool
 		said string
 	}{
-		"commit":                {tag: "COMMIT", said: "committed\n"},
-		"commit of an aborted":  {tag: "ROLLBACK"},
-		"failed commit":         {tag: "COMMIT", err: errors.New("broken")},
-		"statement of handlers": {tag: "INSERT 0 2"},
+		"commit between deliveries": {tag: "COMMIT", idle: true},
+		"commit":                    {tag: "COMMIT", said: "committed\n"},
+		"commit of an aborted":      {tag: "ROLLBACK"},
+		"failed commit":             {tag: "COMMIT", err: errors.New("broken")},
+		"statement of handlers":     {tag: "INSERT 0 2"},
 	}
 	for name, tt := range tests {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			var b strings.Builder
-			commitTracer{&b}.TraceQueryEnd(context.Background(), nil,
+			w := &worker{reports: &b}
+			w.delivering.Store(!tt.idle)
+			commitTracer{w}.TraceQueryEnd(context.Background(), nil,
 				pgx.TraceQueryEndData{CommandTag: pgconn.NewCommandTag(tt.tag), Err: tt.err})
 			assert.Equal(t, tt.said, b.String())
 		})

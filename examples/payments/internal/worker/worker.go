@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"math/rand/v2"
+	"sync/atomic"
 	"time"
 
 	"github.com/txidem/txidem-go/examples/payments/payment"
@@ -32,21 +33,25 @@ func Run(ctx context.Context, cfg Config, lifeline io.Reader, reports io.Writer)
 }
 
 func run(ctx context.Context, cfg Config, reports io.Writer) error {
-	pool, err := openPool(ctx, cfg, reports)
+	w := &worker{
+		reports: reports,
+		pauses:  rand.New(rand.NewPCG(cfg.Seed, uint64(cfg.Number))), //nolint:gosec // pauses, and numbers from 0
+	}
+	pool, err := openPool(ctx, cfg, commitTracer{w})
 	if err != nil {
 		return fmt.Errorf("worker: open the database: %w", err)
 	}
 	defer pool.Close()
-	w := &worker{
-		reports: reports,
-		pauses:  rand.New(rand.NewPCG(cfg.Seed, uint64(cfg.Number))), //nolint:gosec // pauses, and numbers from 0
+	store, err := NewStore(pool, cfg.Schema)
+	if err != nil {
+		return fmt.Errorf("worker: create the dead-letter store: %w", err)
 	}
 	handle, err := w.newHandler(ctx, pool, cfg)
 	if err != nil {
 		return err
 	}
 	w.report(Ready, nil)
-	if err := cfg.Queue.Consume(ctx, w.delivery(handle)); err != nil {
+	if err := cfg.Queue.Consume(ctx, store, w.delivery(handle)); err != nil {
 		return fmt.Errorf("worker: consume: %w", err)
 	}
 	return nil
@@ -54,13 +59,16 @@ func run(ctx context.Context, cfg Config, reports io.Writer) error {
 
 // worker processes one message at a time.
 type worker struct {
-	reports io.Writer
-	pauses  *rand.Rand
+	reports    io.Writer
+	pauses     *rand.Rand
+	delivering atomic.Bool
 }
 
 // delivery tells the parent how far a delivery has come, from its arrival to its ack.
 func (w *worker) delivery(handle payment.Handler) payment.Handler {
 	return func(ctx context.Context, msg envelope.Envelope) error {
+		w.delivering.Store(true)
+		defer w.delivering.Store(false)
 		w.pause()
 		w.report(Received, nil)
 		err := handle(ctx, msg)
