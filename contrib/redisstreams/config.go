@@ -88,9 +88,9 @@ func (c Config) validate() error {
 		return &txidem.ConfigError{Field: "Group", Problem: "is empty: name the consumer group"}
 	case c.DeadLetterStore != nil && c.DeadLetter != "":
 		return consume.ErrTwoDestinations
-	case c.DeadLetterStore != nil && len(c.letterSource()) > maxSource:
+	case c.DeadLetterStore != nil && len(c.letterSource()) > deadletter.MaxSource:
 		return &txidem.ConfigError{Field: "Stream", Problem: fmt.Sprintf("and Group make a letter's source of %d bytes, and "+
-			"DeadLetterStore allows %d: shorten them, or use DeadLetter", len(c.letterSource()), maxSource)}
+			"DeadLetterStore allows %d: shorten them, or use DeadLetter", len(c.letterSource()), deadletter.MaxSource)}
 	case c.DeadLetterStore == nil && (c.DeadLetter == "" || c.DeadLetter == c.Stream):
 		return &txidem.ConfigError{Field: "DeadLetter", Problem: fmt.Sprintf(
 			"is %q: name another stream, not the source, or set DeadLetterStore instead", c.DeadLetter)}

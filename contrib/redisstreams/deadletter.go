@@ -79,15 +79,15 @@ func (e *entry) move(ctx context.Context, reason string) error {
 	return err
 }
 
-// rescue dead-letters a trimmed entry that cannot stay in memory. last is the error of its latest attempt, if any.
-func (e *entry) rescue(ctx context.Context, last error) error {
+// rescue dead-letters a trimmed entry that cannot stay in memory. last is its latest verdict.
+func (e *entry) rescue(ctx context.Context, last consume.Verdict) error {
 	cause := errTrimmed
-	if last != nil {
-		cause = fmt.Errorf("%w; last error: %w", errTrimmed, last)
+	if last.Err != nil {
+		cause = fmt.Errorf("%w; last error: %w", errTrimmed, last.Err)
 	}
 	delivery := e.policy.Receive(consume.Receipt{Attrs: []slog.Attr{slog.String("id", e.msg.ID)}})
 	defer delivery.Close()
-	verdict := consume.Verdict{Err: txidem.Permanent(cause)}
+	verdict := consume.Verdict{Err: txidem.Permanent(cause), Committed: last.Committed}
 	var err error
 	if e.cfg.DeadLetterStore == nil {
 		_, err = delivery.DeadLetter(ctx, verdict, e.move)

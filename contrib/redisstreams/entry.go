@@ -50,7 +50,7 @@ func (c *consumer) newEntry(msg redis.XMessage, attempt int, owner string) *entr
 // Handle implements consume.Message.
 func (e *entry) Handle(ctx context.Context) error {
 	if e.owner == ownerRejected {
-		return errRejected
+		return e.rejection()
 	}
 	if !e.due.IsZero() {
 		e.countRetry(ctx)
@@ -119,7 +119,7 @@ func (e *entry) release(ctx context.Context, v consume.Verdict, delay time.Durat
 	}
 	err := e.claim(ctx, owner, idle, v.Counted)
 	if errors.Is(err, errTrimmed) || err != nil && e.trimmed && e.cfg.DeadLetterStore != nil { // the store works without Redis
-		err = e.rescue(ctx, v.Err)
+		err = e.rescue(ctx, v)
 	}
 	if err == nil {
 		e.close()

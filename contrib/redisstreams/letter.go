@@ -12,15 +12,29 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/txidem/txidem-go/internal/handlertx"
 	"github.com/txidem/txidem-go/txidem"
 	"github.com/txidem/txidem-go/txidem/deadletter"
 )
 
-// maxSource is the limit of deadletter.Letter.Source, in bytes.
-const maxSource = 1024
-
 var errNoFields = txidem.Permanent(errors.New("redistx: the letter has no fields, so this adapter did not store it: " +
 	"store it again with the entry's fields as its headers, and discard this one"))
+
+// committedError is errRejected for an entry whose handler may have committed by itself. It matches handlertx.ErrEnded, so that a
+// retry does not delete the letter as a duplicate. It does not wrap it, or the policy would blame the current release.
+type committedError struct{ error }
+
+func (committedError) Is(target error) bool { return target == handlertx.ErrEnded }
+
+func (e committedError) Unwrap() error { return e.error }
+
+// rejection is the error for an entry of ownerRejected. With a DeadLetterStore, only committed entries are released to that owner.
+func (c *consumer) rejection() error {
+	if c.cfg.DeadLetterStore == nil {
+		return errRejected
+	}
+	return committedError{errRejected}
+}
 
 // letterSource has a prefix that keeps the letters apart from those of another broker with the same names. Stored letters outlive
 // releases, so its format cannot change.

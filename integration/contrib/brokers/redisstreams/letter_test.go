@@ -88,7 +88,11 @@ func TestRetryOfCommittedEffectIsADuplicate(t *testing.T) {
 func TestOneLetterPerEntry(t *testing.T) {
 	t.Parallel()
 	q, s := newQueue(t), newStore(t)
-	q.do("XADD", "charges", "1-0", "z", "", "data", "old", "m", "1", "a", "2")
+	command := []any{"XADD", "charges", "1-0"}
+	for i := range 20 {
+		command = append(command, i, "value")
+	}
+	q.do(command...)
 	var calls atomic.Int32
 	stop := q.consume(func(ctx context.Context, msg redis.XMessage) error {
 		if calls.Add(1) == 2 {

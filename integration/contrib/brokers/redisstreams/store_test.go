@@ -66,28 +66,34 @@ func TestLostEntryIsNoLetter(t *testing.T) {
 	require.Empty(t, s.list())
 }
 
-// The handler commits by itself, so a second attempt would ack the entry as a duplicate.
-func TestUnstoredLetterSurvivesARestart(t *testing.T) {
-	t.Parallel()
-	q, s, unstored := newQueue(t), newStore(t), &logCounter{text: "dead letter not stored"}
+// committing returns a handler that commits by itself, unless the data is "fine". Its next attempt finds a duplicate.
+func (s *store) committing() redistx.Handler {
 	entryID := func(msg redis.XMessage) string { return msg.ID }
-	handle := txidem.Wrap(s.guard, entryID, func(ctx context.Context, tx pgx.Tx, msg redis.XMessage) error {
+	return txidem.Wrap(s.guard, entryID, func(ctx context.Context, tx pgx.Tx, msg redis.XMessage) error {
 		if msg.Values["data"] == "fine" {
 			return nil
 		}
 		_, err := tx.Conn().Exec(ctx, "COMMIT")
 		return err
 	})
+}
+
+// Neither the next delivery nor a retry may take the half-committed entry for a duplicate.
+func TestUnstoredLetterSurvivesARestart(t *testing.T) {
+	t.Parallel()
+	q, s, unstored := newQueue(t), newStore(t), &logCounter{text: "dead letter not stored"}
 	q.publish("commits")
 	q.publish("fine")
-	stop := q.consume(handle, redistx.Config{DeadLetterStore: s.with(deadletter.Config{MaxSize: 1}), Logger: unstored.logger()})
+	stop := q.consume(s.committing(), redistx.Config{DeadLetterStore: s.with(deadletter.Config{MaxSize: 1}), Logger: unstored.logger()})
 	unstored.await(t, 1)
 	require.NoError(t, stop())
 	require.EqualValues(t, 1, q.group().Pending)
 
-	q.consume(handle, redistx.Config{DeadLetterStore: s.Store})
+	q.consume(s.committing(), redistx.Config{DeadLetterStore: s.Store})
 	q.settled()
+	s.retryAll()
 	require.Equal(t, fields("data", "commits"), s.only().Headers)
+	require.Equal(t, deadletter.CauseCommitted, s.only().Cause)
 }
 
 // The stream needs no hash tag, and its user neither XADD, TYPE nor another key.
