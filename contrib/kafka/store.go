@@ -14,8 +14,8 @@ import (
 const (
 	sourcePrefix = "kafka:" // keeps the letters apart from those of another broker with the same names
 
-	// maxGroupName leaves room for the longest topic name, 249 bytes, in a letter's source of 1,024.
-	maxGroupName = 1024 - len(sourcePrefix) - 249 - len("/")
+	// maxGroupName leaves room for the longest topic name, 249 bytes, in a letter's source.
+	maxGroupName = deadletter.MaxSource - len(sourcePrefix) - 249 - len("/")
 )
 
 // letterSource names one topic, so that a change of the subscription does not strand letters. A topic's name has no slash.
