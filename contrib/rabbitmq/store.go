@@ -14,12 +14,7 @@ import (
 	"github.com/txidem/txidem-go/txidem/deadletter"
 )
 
-const (
-	defaultVhost = "/"
-
-	// maxSource is the limit of deadletter.Letter.Source, in bytes.
-	maxSource = 1024
-)
+const defaultVhost = "/"
 
 var sourceEscaper = strings.NewReplacer("%", "%25", "/", "%2F", "\x00", "%00")
 
@@ -30,7 +25,7 @@ func (c *consumer) openStore(vhost string) error {
 		path = sourceEscaper.Replace(vhost) + "/" + path
 	}
 	c.source = "rabbitmq:" + path
-	if err := msgid.Validate(c.source, maxSource); err != nil {
+	if err := msgid.Validate(c.source, deadletter.MaxSource); err != nil {
 		return fmt.Errorf("the source %q of the dead letters %w: rename the queue, or use Config.DeadLetter", c.source, err)
 	}
 	c.policy.Letters = consume.Letters{Sources: func() []string { return []string{c.source} }, Handle: c.retryLetter}
