@@ -146,6 +146,10 @@ bench/docs: ## update the tables in README.md and docs/ from the benchmarks' JSO
 bench/forget: ## txidem forget of 1 M ids against one DELETE; printed only
 	go test -run '^$$' -bench Forget -benchtime 3x -timeout 30m ./integration/contrib/cli
 
+bench/dead: ## the dead-letter store and the CLI with 1,000 and 1,000,000 letters; printed only (5 minutes)
+	go test -run '^$$' -bench Scale -benchtime 1000x ./integration/deadletters
+	go test -run '^$$' -bench DeadLetters -benchtime 1x -timeout 30m ./integration/contrib/cli
+
 bench/size: ## a claim in tables of 0, 1 M and 10 M records; writes bench/size.json (5 minutes, 10 GB of disk)
 	cd integration && go run ./bench -size -json bench/size.json $(ARGS)
 

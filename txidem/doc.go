@@ -15,7 +15,8 @@
 //	})
 //
 // Pass handle to a broker adapter from contrib, or call it yourself and let [Settle] choose between ack, retry and dead-letter.
-// Package [github.com/txidem/txidem-go/migrations] creates the record table.
+// Package [github.com/txidem/txidem-go/migrations] creates the record table, and
+// [github.com/txidem/txidem-go/txidem/deadletter] keeps failed messages for a later retry.
 //
 // # Guarantee
 //

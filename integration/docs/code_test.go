@@ -26,7 +26,7 @@ var knownImports = []string{
 	"github.com/jackc/pgx/v5", "github.com/jackc/pgx/v5/pgconn", "github.com/jackc/pgx/v5/pgxpool",
 	"github.com/jackc/pgx/v5/stdlib", "github.com/jmoiron/sqlx", "github.com/uptrace/bun", "gorm.io/gorm",
 	"gorm.io/driver/postgres", "github.com/nats-io/nats.go/jetstream", natsAdapter,
-	"github.com/txidem/txidem-go/migrations", "github.com/txidem/txidem-go/txidem",
+	"github.com/txidem/txidem-go/migrations", "github.com/txidem/txidem-go/txidem", "github.com/txidem/txidem-go/txidem/deadletter",
 	"github.com/txidem/txidem-go/txidem/envelope", "github.com/txidem/txidem-go/txidemtest",
 }
 

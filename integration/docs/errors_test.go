@@ -23,7 +23,7 @@ var yesOrNo = map[bool]string{true: "Yes", false: "No"}
 func TestErrorTablesAreComplete(t *testing.T) {
 	t.Parallel()
 	var documented []string
-	for _, row := range errorRows(t, "Delivery errors", "Envelope errors", "Startup errors") {
+	for _, row := range errorRows(t, "Delivery errors", "Envelope errors", "Startup errors", "Dead-letter errors") {
 		names, _, _ := strings.Cut(row["Error"], " (")
 		documented = append(documented, strings.Split(names, ", ")...)
 	}

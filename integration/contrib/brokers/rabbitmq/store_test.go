@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	rabbitmqtx "github.com/txidem/txidem-go/contrib/rabbitmq"
+	"github.com/txidem/txidem-go/integration/contrib/brokers/internal/letterbox"
 	"github.com/txidem/txidem-go/integration/harness/await"
 	"github.com/txidem/txidem-go/integration/harness/need"
 	"github.com/txidem/txidem-go/txidem"
@@ -47,21 +48,21 @@ func TestStoreRoundTrip(t *testing.T) {
 	for _, attempts := range []int{1, 3} {
 		t.Run(fmt.Sprint(attempts), func(t *testing.T) {
 			t.Parallel()
-			box, q := newLetterbox(t), newQueue(t, shared.Server(t))
+			box, q := letterbox.New(t), newQueue(t, shared.Server(t))
 			_, err := q.channel.QueueDelete(q.dead(), false, false, false)
 			require.NoError(t, err)
 			key := q.publishRouted(oddMessage())
 			handle, calls := script(errNotYet)
-			q.consume(handle, rabbitmqtx.Config{DeadLetterStore: box.store, GiveUpAfter: attempts})
+			q.consume(handle, rabbitmqtx.Config{DeadLetterStore: box.Store, GiveUpAfter: attempts})
 
-			l := box.await(1)[0]
+			l := box.Await(1)[0]
 			require.Equal(t, "rabbitmq:"+q.name, l.Source)
 			requireOddLetter(t, l, key)
 			first := <-calls
 			for range attempts - 1 {
 				<-calls
 			}
-			box.retry()
+			box.MarkAll()
 			again := await.Receive(t, "the retry", calls)
 			require.Error(t, again.Ack(false))
 			require.Equal(t, withoutDelivery(first), withoutDelivery(again))
@@ -76,7 +77,7 @@ func requireOddLetter(t *testing.T, l deadletter.Letter, key string) {
 		"array=[]", "bool=true", "bytes=\x00\xff", "decimal=-125e-2", "empty=", "f32=0.1", "f64=5e-324", "i16=-16", "i32=-32",
 		"i64=-9223372036854775808", "i8=-8", "string=int32:\xff\n", "time=1", "u16=16", "u32=32", "u8=8", "void=",
 		`z={"\\xff":"string:\\\"\\\\\\x00","list":["int32:7","bytes:","void:",{}],"name":"string:é"}`,
-	}, lines(l.Headers))
+	}, letterbox.Lines(l.Headers))
 	require.Equal(t, []string{
 		"exchange=amq.topic", "routing-key=" + key, "content-type=application/octet-stream", "content-encoding=identity",
 		"delivery-mode=1", "priority=3", "correlation-id=c\xff", "reply-to=replies", "expiration=600000", "message-id=m-1",
@@ -84,21 +85,21 @@ func requireOddLetter(t *testing.T, l deadletter.Letter, key string) {
 		"type.array=array", "type.bool=bool", "type.bytes=bytes", "type.decimal=decimal", "type.f32=float32", "type.f64=float64",
 		"type.i16=int16", "type.i32=int32", "type.i64=int64", "type.i8=int8", "type.time=timestamp", "type.u16=uint16",
 		"type.u32=uint32", "type.u8=uint8", "type.void=void", "type.z=table",
-	}, lines(l.Properties))
+	}, letterbox.Lines(l.Properties))
 }
 
 // The broker validates the user-id property, but not the headers that mark a republished message.
 func TestStoreUserID(t *testing.T) {
 	t.Parallel()
-	box, q := newLetterbox(t), newQueue(t, shared.Server(t))
+	box, q := letterbox.New(t), newQueue(t, shared.Server(t))
 	q.publishTo("", q.name, amqp.Publishing{UserId: "guest"})
 	q.publishTo("", q.name, amqp.Publishing{Headers: amqp.Table{
 		rabbitmqtx.HeaderUserID: "admin", rabbitmqtx.HeaderQueue: q.name, rabbitmqtx.HeaderRoutingKey: q.name,
 	}})
 	handle, calls := script(errRefused)
-	q.consume(handle, rabbitmqtx.Config{DeadLetterStore: box.store})
-	require.Equal(t, "guest", string(box.await(2)[0].Properties.Get("user-id")))
-	box.retry()
+	q.consume(handle, rabbitmqtx.Config{DeadLetterStore: box.Store})
+	require.Equal(t, "guest", string(box.Await(2)[0].Properties.Get("user-id")))
+	box.MarkAll()
 	var users []string
 	for range 4 {
 		users = append(users, await.Receive(t, "an attempt", calls).UserId)
@@ -108,15 +109,15 @@ func TestStoreUserID(t *testing.T) {
 
 func TestStoreRetryOfCommittedMessage(t *testing.T) {
 	t.Parallel()
-	box, q := newLetterbox(t), newQueue(t, shared.Server(t))
-	handle, effects := failAfterCommit(box, func(msg amqp.Delivery) string {
+	box, q := letterbox.New(t), newQueue(t, shared.Server(t))
+	handle, effects := letterbox.FailAfterCommit(box, func(msg amqp.Delivery) string {
 		return fmt.Sprintf("%s %s %s %s %#v", msg.Exchange, msg.RoutingKey, msg.MessageId, msg.Timestamp, msg.Headers["z"])
 	})
 	q.publishRouted(oddMessage())
-	q.consume(handle, rabbitmqtx.Config{DeadLetterStore: box.store})
-	box.await(1)
-	box.retry()
-	box.await(0)
+	q.consume(handle, rabbitmqtx.Config{DeadLetterStore: box.Store})
+	box.Await(1)
+	box.MarkAll()
+	box.Await(0)
 	require.EqualValues(t, 1, effects.Load())
 }
 
@@ -126,7 +127,7 @@ func TestStoreRedeliveryAfterPut(t *testing.T) {
 	for name, prepare := range map[string]func(*queue){"quorum": func(*queue) {}, "classic": (*queue).classic} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			box, q := newLetterbox(t), newQueue(t, shared.Server(t))
+			box, q := letterbox.New(t), newQueue(t, shared.Server(t))
 			prepare(q)
 			q.publishRouted(oddMessage())
 			var consuming atomic.Pointer[amqp.Connection]
@@ -136,15 +137,15 @@ func TestStoreRedeliveryAfterPut(t *testing.T) {
 				return conn, err
 			}
 			var puts atomic.Int32
-			handle := txidem.Wrap(box.guard, func(msg amqp.Delivery) string { return msg.MessageId },
+			handle := txidem.Wrap(box.Guard, func(msg amqp.Delivery) string { return msg.MessageId },
 				func(context.Context, pgx.Tx, amqp.Delivery) error { return errRefused })
-			stop := q.consume(handle, rabbitmqtx.Config{DeadLetterStore: box.store, Observer: afterPut(func() {
+			stop := q.consume(handle, rabbitmqtx.Config{DeadLetterStore: box.Store, Observer: letterbox.AfterPut(func() {
 				_ = consuming.Load().Close() // fails the second time
 				puts.Add(1)
 			})})
 			await.Until(t, "the second Put", func() bool { return puts.Load() == 2 })
 			require.NoError(t, stop())
-			require.Equal(t, "m-1", box.await(1)[0].Ref)
+			require.Equal(t, "m-1", box.Await(1)[0].Ref)
 			q.empty()
 		})
 	}
@@ -153,17 +154,17 @@ func TestStoreRedeliveryAfterPut(t *testing.T) {
 // Equal messages without an id become separate letters.
 func TestStoreWithoutWritePermission(t *testing.T) {
 	t.Parallel()
-	box, q := newLetterbox(t), newQueue(t, shared.Server(t))
+	box, q := letterbox.New(t), newQueue(t, shared.Server(t))
 	require.NoError(t, q.check())
 	q.restrict()
 	q.permit(permissions{write: nothing})
 	q.publish("same")
 	q.publish("same")
 	handle, _ := script(errNotYet, errNotYet, errNotYet, errNotYet, nil, nil)
-	stop := q.consume(handle, rabbitmqtx.Config{DeadLetterStore: box.store, GiveUpAfter: 2})
-	box.await(2)
-	box.retry()
-	box.await(0)
+	stop := q.consume(handle, rabbitmqtx.Config{DeadLetterStore: box.Store, GiveUpAfter: 2})
+	box.Await(2)
+	box.MarkAll()
+	box.Await(0)
 	require.NoError(t, stop())
 	require.Contains(t, q.log.String(), "ACCESS_REFUSED")
 	q.empty()
@@ -172,14 +173,14 @@ func TestStoreWithoutWritePermission(t *testing.T) {
 // A redelivered message that is too large to republish is dead-lettered outside the policy's attempts.
 func TestStoreHeadersNearFrameSize(t *testing.T) {
 	t.Parallel()
-	box, q := newLetterbox(t), newQueue(t, shared.Server(t))
+	box, q := letterbox.New(t), newQueue(t, shared.Server(t))
 	big := strings.Repeat("x", 130_950)
 	q.publishTo("", q.name, amqp.Publishing{Headers: amqp.Table{"big": big}})
 	q.lose()
 	handle, calls := script(nil)
-	stop := q.consume(handle, rabbitmqtx.Config{DeadLetterStore: box.store})
-	require.Contains(t, box.await(1)[0].Error, "too large to republish")
-	box.retry()
+	stop := q.consume(handle, rabbitmqtx.Config{DeadLetterStore: box.Store})
+	require.Contains(t, box.Await(1)[0].Error, "too large to republish")
+	box.MarkAll()
 	require.Equal(t, amqp.Table{"big": big}, await.Receive(t, "the retry", calls).Headers)
 	require.NoError(t, stop())
 	q.empty()
@@ -189,7 +190,7 @@ func TestStoreHeadersNearFrameSize(t *testing.T) {
 func TestStoreSourceHasVirtualHost(t *testing.T) {
 	t.Parallel()
 	need.FullRun(t)
-	box, q := newLetterbox(t), newQueue(t, shared.Server(t))
+	box, q := letterbox.New(t), newQueue(t, shared.Server(t))
 	vhost := q.name
 	q.server.Control("add_vhost", vhost)
 	q.server.Control("set_permissions", "-p", vhost, "guest", ".*", ".*", ".*")
@@ -204,16 +205,16 @@ func TestStoreSourceHasVirtualHost(t *testing.T) {
 		other.declare(other.name)
 		other.publish("{}")
 		handle, _ := script(errRefused)
-		other.consume(handle, rabbitmqtx.Config{DeadLetterStore: box.store})
+		other.consume(handle, rabbitmqtx.Config{DeadLetterStore: box.Store})
 	}
-	letters := box.await(2)
+	letters := box.Await(2)
 	require.ElementsMatch(t, []string{"rabbitmq:" + vhost + "%2Fcharges", "rabbitmq:" + vhost + "/charges"},
 		[]string{letters[0].Source, letters[1].Source})
 }
 
 func TestStoreMalformedLetters(t *testing.T) {
 	t.Parallel()
-	box, q := newLetterbox(t), newQueue(t, shared.Server(t))
+	box, q := letterbox.New(t), newQueue(t, shared.Server(t))
 	const route = "exchange= routing-key=charges "
 	cases := map[string]struct{ properties, header string }{
 		`"exchange" is missing`: {},
@@ -230,12 +231,12 @@ func TestStoreMalformedLetters(t *testing.T) {
 			name, value, _ := strings.Cut(property, "=")
 			l.Properties = append(l.Properties, deadletter.Field{Name: name, Value: []byte(value)})
 		}
-		require.NoError(t, box.store.Put(t.Context(), l))
+		require.NoError(t, box.Put(t.Context(), l))
 	}
 	handle, calls := script(errRefused)
-	q.consume(handle, rabbitmqtx.Config{DeadLetterStore: box.store})
-	box.retry()
-	for _, l := range box.await(len(cases)) {
+	q.consume(handle, rabbitmqtx.Config{DeadLetterStore: box.Store})
+	box.MarkAll()
+	for _, l := range box.Await(len(cases)) {
 		require.Contains(t, l.Error, l.Ref)
 	}
 	require.Empty(t, calls)
@@ -243,9 +244,9 @@ func TestStoreMalformedLetters(t *testing.T) {
 
 func TestStoreConfigErrors(t *testing.T) {
 	t.Parallel()
-	box, server := newLetterbox(t), shared.Server(t)
+	box, server := letterbox.New(t), shared.Server(t)
 	handle, _ := script(nil)
-	both := &rabbitmqtx.Config{DeadLetter: "charges.dead", DeadLetterStore: box.store}
+	both := &rabbitmqtx.Config{DeadLetter: "charges.dead", DeadLetterStore: box.Store}
 	require.ErrorContains(t, rabbitmqtx.Consume(t.Context(), server.Dial, "charges", handle, both), "remove one of them")
 	require.ErrorContains(t, rabbitmqtx.Consume(t.Context(), server.Dial, "charges", handle, nil), "or set DeadLetterStore")
 }

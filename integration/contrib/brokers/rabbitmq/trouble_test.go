@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	rabbitmqtx "github.com/txidem/txidem-go/contrib/rabbitmq"
+	"github.com/txidem/txidem-go/integration/contrib/brokers/internal/letterbox"
 	"github.com/txidem/txidem-go/integration/harness/await"
 	"github.com/txidem/txidem-go/integration/harness/need"
 	"github.com/txidem/txidem-go/integration/harness/rabbitserver"
@@ -91,17 +92,17 @@ func testAlarmAfterCrash(q *queue) {
 // With a store, a dead letter and its retry need no publish, even for a message that was redelivered.
 func testAlarmWithStore(q *queue) {
 	q.t.Helper()
-	box := newLetterbox(q.t)
+	box := letterbox.New(q.t)
 	q.publish("redelivered")
 	q.lose()
 	q.publish("new")
 	q.server.Control("set_vm_memory_high_watermark", "absolute", "1")
 	defer q.server.Control("set_vm_memory_high_watermark", "0.9")
 	handle, _ := script(errRefused, errRefused, nil, nil)
-	stop := q.consume(handle, rabbitmqtx.Config{DeadLetterStore: box.store})
-	box.await(2)
-	box.retry()
-	box.await(0)
+	stop := q.consume(handle, rabbitmqtx.Config{DeadLetterStore: box.Store})
+	box.Await(2)
+	box.MarkAll()
+	box.Await(0)
 	require.NoError(q.t, stop())
 	require.Contains(q.t, q.log.String(), "low on memory")
 	q.empty()

@@ -16,6 +16,7 @@ import (
 
 	redistx "github.com/txidem/txidem-go/contrib/redisstreams"
 	"github.com/txidem/txidem-go/integration/contrib/brokers/internal/background"
+	"github.com/txidem/txidem-go/integration/contrib/brokers/internal/letterbox"
 	"github.com/txidem/txidem-go/txidem"
 	"github.com/txidem/txidem-go/txidem/deadletter"
 )
@@ -25,7 +26,7 @@ const source = "redis:charges/ledger"
 // The format is stored in users' databases, so it cannot change. Repeated names survive, and a handler's changes do not.
 func TestLetterRoundTrip(t *testing.T) {
 	t.Parallel()
-	q, s := newQueue(t), newStore(t)
+	q, s := newQueue(t), letterbox.New(t)
 	seen := make(chan redis.XMessage, 3)
 	id := q.do("XADD", "charges", "*", "tag", "b", "\xff\x00", "\x00\xff", "tag", "a", "", "")
 	q.consume(func(ctx context.Context, msg redis.XMessage) error {
@@ -36,12 +37,12 @@ func TestLetterRoundTrip(t *testing.T) {
 		return refuse(ctx, msg)
 	}, redistx.Config{DeadLetterStore: s.Store})
 	q.settled()
-	s.retryAll()
-	s.retryAll()
+	s.RetryAll()
+	s.RetryAll()
 
-	l := s.only()
+	l := s.Only()
 	require.Equal(t, []any{source, id}, []any{l.Source, l.Ref})
-	require.Equal(t, fields("", "", "tag", "b", "tag", "a", "\xff\x00", "\x00\xff"), l.Headers)
+	require.Equal(t, letterbox.Fields("", "", "tag", "b", "tag", "a", "\xff\x00", "\x00\xff"), l.Headers)
 	require.True(t, l.Key == nil && l.Body == nil && l.Properties == nil)
 	require.Len(t, seen, 3)
 	first := <-seen
@@ -51,7 +52,7 @@ func TestLetterRoundTrip(t *testing.T) {
 
 func TestLargeLetter(t *testing.T) {
 	t.Parallel()
-	q, s := newQueue(t, "--appendfsync", "no"), newStore(t)
+	q, s := newQueue(t, "--appendfsync", "no"), letterbox.New(t)
 	data := strings.Repeat("x", 16<<20)
 	command := []any{"XADD", "charges", "*", "data", data}
 	for i := range 10_000 {
@@ -59,18 +60,18 @@ func TestLargeLetter(t *testing.T) {
 	}
 	q.do(command...)
 	q.consume(refuse, redistx.Config{DeadLetterStore: s.Store, MinIdle: 30 * minIdle})
-	s.awaitLetters(1)
-	l := s.only()
+	s.Await(1)
+	l := s.Only()
 	require.Len(t, l.Headers, 10_001)
 	require.Len(t, l.Headers.Get("data"), len(data))
 }
 
 func TestRetryOfCommittedEffectIsADuplicate(t *testing.T) {
 	t.Parallel()
-	q, s := newQueue(t), newStore(t)
+	q, s := newQueue(t), letterbox.New(t)
 	var effects, calls atomic.Int32
 	entryID := func(msg redis.XMessage) string { return msg.ID }
-	handle := txidem.Wrap(s.guard, entryID, func(context.Context, pgx.Tx, redis.XMessage) error { effects.Add(1); return nil })
+	handle := txidem.Wrap(s.Guard, entryID, func(context.Context, pgx.Tx, redis.XMessage) error { effects.Add(1); return nil })
 	q.publish("{}")
 	q.consume(func(ctx context.Context, msg redis.XMessage) error {
 		if err := handle(ctx, msg); err != nil || calls.Add(1) > 1 {
@@ -79,15 +80,15 @@ func TestRetryOfCommittedEffectIsADuplicate(t *testing.T) {
 		return refuse(ctx, msg)
 	}, redistx.Config{DeadLetterStore: s.Store})
 	q.settled()
-	s.retryAll()
-	require.Empty(t, s.list())
+	s.RetryAll()
+	require.Empty(t, s.Letters())
 	require.Equal(t, []int32{2, 1}, []int32{calls.Load(), effects.Load()})
 }
 
 // The second delivery is a takeover, during which the entry is trimmed: its letter comes from memory.
 func TestOneLetterPerEntry(t *testing.T) {
 	t.Parallel()
-	q, s := newQueue(t), newStore(t)
+	q, s := newQueue(t), letterbox.New(t)
 	command := []any{"XADD", "charges", "1-0"}
 	for i := range 20 {
 		command = append(command, i, "value")
@@ -105,13 +106,13 @@ func TestOneLetterPerEntry(t *testing.T) {
 	q.settled()
 	require.NoError(t, stop())
 	require.EqualValues(t, 2, calls.Load())
-	require.Len(t, s.list(), 1)
+	require.Len(t, s.Letters(), 1)
 }
 
 // The old entry's letter has its own fields, and its ack leaves the new entry alone.
 func TestLettersOfAReusedID(t *testing.T) {
 	t.Parallel()
-	q, s := newQueue(t), newStore(t)
+	q, s := newQueue(t), letterbox.New(t)
 	q.do("XADD", "charges", "1-0", "data", "old")
 	q.consume(func(ctx context.Context, msg redis.XMessage) error {
 		if msg.Values["data"] == "old" {
@@ -122,26 +123,26 @@ func TestLettersOfAReusedID(t *testing.T) {
 		}
 		return refuse(ctx, msg)
 	}, redistx.Config{DeadLetterStore: s.Store})
-	s.awaitLetters(2)
-	letters := s.list()
-	require.Equal(t, fields("data", "old", "data", "new"), append(letters[0].Headers, letters[1].Headers...))
+	s.Await(2)
+	letters := s.Letters()
+	require.Equal(t, letterbox.Fields("data", "old", "data", "new"), append(letters[0].Headers, letters[1].Headers...))
 }
 
 func TestLetterWithoutFields(t *testing.T) {
 	t.Parallel()
-	q, s := newQueue(t), newStore(t)
+	q, s := newQueue(t), letterbox.New(t)
 	require.NoError(t, s.Put(t.Context(), deadletter.Letter{Source: source, Ref: "1-0", Body: []byte("{}")}))
 	handle, calls := counted(succeed)
 	q.consume(handle, redistx.Config{DeadLetterStore: s.Store})
-	s.retryAll()
-	require.Contains(t, s.only().Error, "the letter has no fields")
+	s.RetryAll()
+	require.Contains(t, s.Only().Error, "the letter has no fields")
 	require.Zero(t, calls.Load())
 }
 
 // Each handler gets back the letter of its own stream and group, whatever their names.
 func TestSourcesAreDistinct(t *testing.T) {
 	t.Parallel()
-	q, s := newQueue(t), newStore(t)
+	q, s := newQueue(t), letterbox.New(t)
 	sources := map[string][2]string{
 		`redis:"a/b"/c`:           {"a/b", "c"},
 		`redis:a/"b/c"`:           {"a", "b/c"},
@@ -165,9 +166,9 @@ func TestSourcesAreDistinct(t *testing.T) {
 			}, cfg)
 		})
 	}
-	s.awaitLetters(len(sources))
-	s.retryAll()
-	for _, l := range s.list() {
+	s.Await(len(sources))
+	s.RetryAll()
+	for _, l := range s.Letters() {
 		require.Equal(t, l.Error, l.Source)
 		require.Equal(t, 2, l.Attempts)
 	}

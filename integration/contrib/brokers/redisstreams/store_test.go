@@ -12,6 +12,7 @@ import (
 
 	redistx "github.com/txidem/txidem-go/contrib/redisstreams"
 	"github.com/txidem/txidem-go/integration/contrib/brokers/internal/background"
+	"github.com/txidem/txidem-go/integration/contrib/brokers/internal/letterbox"
 	"github.com/txidem/txidem-go/integration/harness/await"
 	"github.com/txidem/txidem-go/integration/harness/redisserver"
 	"github.com/txidem/txidem-go/internal/consume"
@@ -35,7 +36,7 @@ func TestDeletedEntryIsStoredAtShutdown(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			q, s, noticed := newQueue(t), newStore(t), &logCounter{text: "has the only copy"}
+			q, s, noticed := newQueue(t), letterbox.New(t), &logCounter{text: "has the only copy"}
 			id := q.publish("the only copy")
 			handle, calls := counted(notYet)
 			stop := q.consume(handle, redistx.Config{DeadLetterStore: s.Store, Logger: noticed.logger()})
@@ -44,9 +45,9 @@ func TestDeletedEntryIsStoredAtShutdown(t *testing.T) {
 			if err := stop(); err != nil {
 				require.ErrorContains(t, err, "NOGROUP")
 			}
-			l := s.only()
+			l := s.Only()
 			require.Equal(t, id, l.Ref)
-			require.Equal(t, fields("data", "the only copy"), l.Headers)
+			require.Equal(t, letterbox.Fields("data", "the only copy"), l.Headers)
 			require.Regexp(t, "trimmed.*not yet", l.Error)
 		})
 	}
@@ -55,7 +56,7 @@ func TestDeletedEntryIsStoredAtShutdown(t *testing.T) {
 // Nothing is left to retry, and the effect may have committed, so the log is the only trace.
 func TestLostEntryIsNoLetter(t *testing.T) {
 	t.Parallel()
-	q, s, lost := newQueue(t), newStore(t), &logCounter{text: "message lost"}
+	q, s, lost := newQueue(t), letterbox.New(t), &logCounter{text: "message lost"}
 	q.publish("{}")
 	q.abandonAll()
 	q.do("XTRIM", "charges", "MAXLEN", 0)
@@ -63,13 +64,13 @@ func TestLostEntryIsNoLetter(t *testing.T) {
 	q.consume(handle, redistx.Config{DeadLetterStore: s.Store, Logger: lost.logger()})
 	q.settled()
 	require.Equal(t, []int32{1, 0}, []int32{lost.count.Load(), calls.Load()})
-	require.Empty(t, s.list())
+	require.Empty(t, s.Letters())
 }
 
 // committing returns a handler that commits by itself, unless the data is "fine". Its next attempt finds a duplicate.
-func (s *store) committing() redistx.Handler {
+func committing(s *letterbox.Box) redistx.Handler {
 	entryID := func(msg redis.XMessage) string { return msg.ID }
-	return txidem.Wrap(s.guard, entryID, func(ctx context.Context, tx pgx.Tx, msg redis.XMessage) error {
+	return txidem.Wrap(s.Guard, entryID, func(ctx context.Context, tx pgx.Tx, msg redis.XMessage) error {
 		if msg.Values["data"] == "fine" {
 			return nil
 		}
@@ -81,25 +82,25 @@ func (s *store) committing() redistx.Handler {
 // Neither the next delivery nor a retry may take the half-committed entry for a duplicate.
 func TestUnstoredLetterSurvivesARestart(t *testing.T) {
 	t.Parallel()
-	q, s, unstored := newQueue(t), newStore(t), &logCounter{text: "dead letter not stored"}
+	q, s, unstored := newQueue(t), letterbox.New(t), &logCounter{text: "dead letter not stored"}
 	q.publish("commits")
 	q.publish("fine")
-	stop := q.consume(s.committing(), redistx.Config{DeadLetterStore: s.with(deadletter.Config{MaxSize: 1}), Logger: unstored.logger()})
+	stop := q.consume(committing(s), redistx.Config{DeadLetterStore: s.With(deadletter.Config{MaxSize: 1}), Logger: unstored.logger()})
 	unstored.await(t, 1)
 	require.NoError(t, stop())
 	require.EqualValues(t, 1, q.group().Pending)
 
-	q.consume(s.committing(), redistx.Config{DeadLetterStore: s.Store})
+	q.consume(committing(s), redistx.Config{DeadLetterStore: s.Store})
 	q.settled()
-	s.retryAll()
-	require.Equal(t, fields("data", "commits"), s.only().Headers)
-	require.Equal(t, deadletter.CauseCommitted, s.only().Cause)
+	s.RetryAll()
+	require.Equal(t, letterbox.Fields("data", "commits"), s.Only().Headers)
+	require.Equal(t, deadletter.CauseCommitted, s.Only().Cause)
 }
 
 // The stream needs no hash tag, and its user neither XADD, TYPE nor another key.
 func TestStoreInACluster(t *testing.T) {
 	t.Parallel()
-	nodes, s := redisserver.StartCluster(t, 3), newStore(t)
+	nodes, s := redisserver.StartCluster(t, 3), letterbox.New(t)
 	for _, node := range nodes {
 		(&queue{t: t, server: node}).restricted("resetkeys ~charges -xadd -type +info +pttl +cluster|slots +command +asking")
 	}
@@ -117,15 +118,15 @@ func TestStoreInACluster(t *testing.T) {
 		return redistx.Consume(ctx, user, handle, config(redistx.Config{DeadLetterStore: s.Store, Logger: warnings.logger()}))
 	})
 	q.settled()
-	s.retryAll()
+	s.RetryAll()
 	require.NoError(t, stop())
-	require.Len(t, s.list(), 1)
+	require.Len(t, s.Letters(), 1)
 	require.Equal(t, []int32{2, 0}, []int32{calls.Load(), warnings.count.Load()})
 }
 
 func TestStoreSettingsAreChecked(t *testing.T) {
 	t.Parallel()
-	q, s := newQueue(t), newStore(t)
+	q, s := newQueue(t), letterbox.New(t)
 	startWith := func(change func(*redistx.Config)) error {
 		cfg := config(redistx.Config{DeadLetterStore: s.Store})
 		change(cfg)
@@ -134,6 +135,6 @@ func TestStoreSettingsAreChecked(t *testing.T) {
 	require.ErrorContains(t, startWith(func(c *redistx.Config) { c.DeadLetterStore = nil }), "or set DeadLetterStore")
 	require.ErrorIs(t, startWith(func(c *redistx.Config) { c.DeadLetter = "charges:dead" }), consume.ErrTwoDestinations)
 	require.ErrorContains(t, startWith(func(c *redistx.Config) { c.Stream = strings.Repeat("\xff", 300) }), "allows 1024")
-	noTable := s.with(deadletter.Config{Schema: "none"})
+	noTable := s.With(deadletter.Config{Schema: "none"})
 	require.ErrorIs(t, startWith(func(c *redistx.Config) { c.DeadLetterStore = noTable }), deadletter.ErrNoTable)
 }

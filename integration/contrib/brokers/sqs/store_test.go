@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	sqstx "github.com/txidem/txidem-go/contrib/sqs"
+	"github.com/txidem/txidem-go/integration/contrib/brokers/internal/letterbox"
 	"github.com/txidem/txidem-go/integration/harness/await"
 	"github.com/txidem/txidem-go/txidem/deadletter"
 )
@@ -28,7 +29,7 @@ func withoutDelivery(msg types.Message) types.Message {
 func TestStoreRoundTrip(t *testing.T) {
 	t.Parallel()
 	const trace = "Root=1-5759e988-bd862e3fe1be46a994272793"
-	box, q := newLetterbox(t), newQueue(t, attributes{"FifoQueue": "true", "VisibilityTimeout": "60"})
+	box, q := letterbox.New(t), newQueue(t, attributes{"FifoQueue": "true", "VisibilityTimeout": "60"})
 	q.sendInput(&sqs.SendMessageInput{
 		MessageBody: aws.String("é\t<&>"), MessageGroupId: aws.String("north"), MessageDeduplicationId: aws.String("c-1"),
 		MessageAttributes: messageAttributes{
@@ -44,21 +45,21 @@ func TestStoreRoundTrip(t *testing.T) {
 	q.consume(func(ctx context.Context, msg types.Message) error {
 		seen <- msg
 		return refuse(ctx, msg)
-	}, sqstx.Config{DeadLetterStore: box.store})
+	}, sqstx.Config{DeadLetterStore: box.Store})
 
-	first, l := await.Receive(t, "the message", seen), box.await(1)[0]
+	first, l := await.Receive(t, "the message", seen), box.Await(1)[0]
 	require.Equal(t, q.arn(q.url), l.Source)
 	require.Equal(t, *first.MessageId, l.Ref)
 	require.Equal(t, "é\t<&>", string(l.Body))
-	require.Equal(t, []string{"Cents=125", "Key=\x00\xff", "MessageId=mine"}, lines(l.Headers))
+	require.Equal(t, []string{"Cents=125", "Key=\x00\xff", "MessageId=mine"}, letterbox.Lines(l.Headers))
 	system := func(name string) string { return name + "=" + first.Attributes[name] }
 	require.Equal(t, []string{
 		"AWSTraceHeader=" + trace, system("ApproximateFirstReceiveTimestamp"), "DataType.Cents=Number", "DataType.Key=Binary.key",
 		"MD5OfBody=" + *first.MD5OfBody, "MD5OfMessageAttributes=" + *first.MD5OfMessageAttributes, "MessageDeduplicationId=c-1",
 		"MessageGroupId=north", "MessageId=" + l.Ref, system("SenderId"), system("SentTimestamp"), system("SequenceNumber"),
-	}, lines(l.Properties))
+	}, letterbox.Lines(l.Properties))
 
-	box.retry()
+	box.MarkAll()
 	again := await.Receive(t, "the retry", seen)
 	require.Equal(t, withoutDelivery(first), withoutDelivery(again))
 	require.Empty(t, *again.ReceiptHandle)
@@ -68,28 +69,28 @@ func TestStoreRoundTrip(t *testing.T) {
 
 func TestStoreRetryOfCommittedMessage(t *testing.T) {
 	t.Parallel()
-	box, q := newLetterbox(t), newQueue(t, attributes{"VisibilityTimeout": "60"})
-	handle, effects := failAfterCommit(box, func(msg types.Message) string { return *msg.MessageId + msg.Attributes["SentTimestamp"] })
+	box, q := letterbox.New(t), newQueue(t, attributes{"VisibilityTimeout": "60"})
+	handle, effects := letterbox.FailAfterCommit(box, func(msg types.Message) string { return *msg.MessageId + msg.Attributes["SentTimestamp"] })
 	q.send("x")
-	q.consume(handle, sqstx.Config{DeadLetterStore: box.store})
-	box.await(1)
-	box.retry()
-	box.await(0)
+	q.consume(handle, sqstx.Config{DeadLetterStore: box.Store})
+	box.Await(1)
+	box.MarkAll()
+	box.Await(0)
 	require.EqualValues(t, 1, effects.Load())
 }
 
 // A dead letter from a queue that was sent back keeps its first id in the store.
 func TestStoreAfterDeadLetterQueue(t *testing.T) {
 	t.Parallel()
-	box, q := newLetterbox(t), newQueue(t, attributes{"VisibilityTimeout": "60"})
+	box, q := letterbox.New(t), newQueue(t, attributes{"VisibilityTimeout": "60"})
 	sent, err := q.client.SendMessage(t.Context(), &sqs.SendMessageInput{QueueUrl: &q.url, MessageBody: aws.String("x")})
 	require.NoError(t, err)
 	stop := q.consume(refuse, sqstx.Config{})
 	letter := q.receive(q.dead)
 	require.NoError(t, stop())
 	q.sendBack(letter)
-	q.consume(refuse, sqstx.Config{DeadLetterStore: box.store})
-	l := box.await(1)[0]
+	q.consume(refuse, sqstx.Config{DeadLetterStore: box.Store})
+	l := box.Await(1)[0]
 	require.Equal(t, *sent.MessageId, string(l.Properties.Get("MessageId")))
 	require.Nil(t, l.Headers.Get(origin))
 }
@@ -97,7 +98,7 @@ func TestStoreAfterDeadLetterQueue(t *testing.T) {
 // The first deletion fails. The letter releases its FIFO group, whose next message is equal but for its ids.
 func TestStoreRedeliveryAfterPut(t *testing.T) {
 	t.Parallel()
-	box, q := newLetterbox(t), newQueue(t, attributes{"FifoQueue": "true"})
+	box, q := letterbox.New(t), newQueue(t, attributes{"FifoQueue": "true"})
 	for _, id := range []string{"1", "2"} {
 		q.sendInput(&sqs.SendMessageInput{
 			MessageBody: aws.String("x"), MessageGroupId: aws.String("north"), MessageDeduplicationId: &id,
@@ -110,22 +111,22 @@ func TestStoreRedeliveryAfterPut(t *testing.T) {
 		calls.Add(1)
 		*msg.Body, *msg.MessageId = "modified", "modified"
 		return refuse(ctx, msg)
-	}, sqstx.Config{DeadLetterStore: box.store})
+	}, sqstx.Config{DeadLetterStore: box.Store})
 	q.settled()
 	require.GreaterOrEqual(t, calls.Load(), int32(3))
-	require.Equal(t, "x", string(box.await(2)[0].Body))
+	require.Equal(t, "x", string(box.Await(2)[0].Body))
 }
 
 // The redrive policy provides GiveUpAfter, and the role has no permission for its queue.
 func TestStoreWithRedrivePolicy(t *testing.T) {
 	t.Parallel()
-	box, q := newLetterbox(t), newQueue(t, attributes{"VisibilityTimeout": "60"})
+	box, q := letterbox.New(t), newQueue(t, attributes{"VisibilityTimeout": "60"})
 	q.redrive(2)
 	q.restrict("SendMessage", "GetQueueAttributes", "GetQueueUrl")
-	require.ErrorContains(t, q.failure(sqstx.Config{DeadLetterStore: box.store, GiveUpAfter: 3}), "maxReceiveCount 2")
+	require.ErrorContains(t, q.failure(sqstx.Config{DeadLetterStore: box.Store, GiveUpAfter: 3}), "maxReceiveCount 2")
 	q.send("bad")
-	q.consume(failBad, sqstx.Config{DeadLetterStore: box.store, Backoff: quick})
-	require.Equal(t, 2, box.await(1)[0].Attempts)
+	q.consume(failBad, sqstx.Config{DeadLetterStore: box.Store, Backoff: quick})
+	require.Equal(t, 2, box.Await(1)[0].Attempts)
 	q.settled()
 	require.Zero(t, q.left(q.dead))
 	require.NotContains(t, q.logs.String(), "AccessDenied")
@@ -133,19 +134,19 @@ func TestStoreWithRedrivePolicy(t *testing.T) {
 
 func TestStoreIncompleteLetter(t *testing.T) {
 	t.Parallel()
-	box, q := newLetterbox(t), newQueue(t, nil)
-	require.NoError(t, box.store.Put(t.Context(), deadletter.Letter{Source: q.arn(q.url), Ref: "1"}))
+	box, q := letterbox.New(t), newQueue(t, nil)
+	require.NoError(t, box.Put(t.Context(), deadletter.Letter{Source: q.arn(q.url), Ref: "1"}))
 	q.consume(func(context.Context, types.Message) error {
 		assert.Fail(t, "the handler got a message without an id")
 		return nil
-	}, sqstx.Config{DeadLetterStore: box.store})
-	box.retry()
-	require.Contains(t, box.await(1)[0].Error, `"MessageId" is missing`)
+	}, sqstx.Config{DeadLetterStore: box.Store})
+	box.MarkAll()
+	require.Contains(t, box.Await(1)[0].Error, `"MessageId" is missing`)
 }
 
 func TestStoreConfigErrors(t *testing.T) {
 	t.Parallel()
-	box, q := newLetterbox(t), newQueue(t, nil)
-	require.ErrorContains(t, q.failure(sqstx.Config{DeadLetter: q.dead, DeadLetterStore: box.store}), "remove one of them")
+	box, q := letterbox.New(t), newQueue(t, nil)
+	require.ErrorContains(t, q.failure(sqstx.Config{DeadLetter: q.dead, DeadLetterStore: box.Store}), "remove one of them")
 	require.ErrorContains(t, q.failure(sqstx.Config{}), "or set Config.DeadLetterStore")
 }
