@@ -23,7 +23,7 @@ func TestDeadChangesNeedAFilter(t *testing.T) {
 	d := fourLetters(t)
 	for _, command := range []string{"dead discard ", "dead retry "} {
 		for _, notAFilter := range []string{
-			"", "--all=false", "--consumer ledger", "--limit 10", "--after 0", "--error #", "--before 1s", "--since 100y",
+			"", "--all=false", "--consumer ledger", "--source charges", "--limit 10", "--after 0", "--error #", "--before 1s", "--since 100y",
 			"--since 1970-01-01T00:00:00Z", "--before " + time.Now().Format(time.RFC3339), "--before 2999-01-01T00:00:00Z",
 		} {
 			d.fails(t, 2, strings.Fields(command+notAFilter), "--all")
@@ -34,11 +34,20 @@ func TestDeadChangesNeedAFilter(t *testing.T) {
 	assert.Len(t, d.where(t, "retry_at IS NULL"), 4)
 }
 
+const onlyOthers = "no dead letters match, but there are others: check the filters\n"
+
+func TestDeadPointsOutMistypedSelections(t *testing.T) {
+	t.Parallel()
+	d := fourLetters(t)
+	assert.Equal(t, onlyOthers, d.ok(t, "dead", "stats", "--source", "charge"))
+	assert.Equal(t, "2 letters discarded\n1 of the 3 letter numbers did not match\n", d.ok(t, "dead", "discard", "1", "2", "2", "99"))
+}
+
 func TestDeadDiscard(t *testing.T) {
 	t.Parallel()
 	d := fourLetters(t)
 	assert.Equal(t, "1 letter discarded\n", d.ok(t, "dead", "discard", "--before", "30d"))
-	assert.Equal(t, "0 letters discarded\n", d.ok(t, "dead", "discard", "--before", "30d"))
+	assert.Equal(t, "0 letters discarded\n"+onlyOthers, d.ok(t, "dead", "discard", "--before", "30d"))
 	assert.Equal(t, "2 letters would be discarded\n", d.ok(t, "dead", "discard", "--all", "--limit", "2", "--dry-run"))
 	assert.JSONEq(t, `{"dry_run": false, "letters": 1}`, d.ok(t, "dead", "discard", "--all", "--limit", "1", "--json"))
 	assert.Equal(t, []int64{3, 4}, d.where(t, "true"))
@@ -73,7 +82,7 @@ func TestDeadRetryWaitsForItsOwnLetters(t *testing.T) {
 	assert.Equal(t, 1, r.code, r.errOut)
 	assert.JSONEq(t, `{"dry_run": false, "letters": 2, "wait": {"resolved": 1, "failed_again": 1, "still_marked": 0}}`, r.out)
 	assert.Equal(t, "1 letter marked for retry\n1 resolved, 0 failed again, 0 still marked\n", d.ok(t, "dead", "retry", "2", "--wait", "1min"))
-	assert.Equal(t, "0 letters marked for retry\n", d.ok(t, "dead", "retry", "2", "--wait", "1min"))
+	assert.Equal(t, "0 letters marked for retry\n"+onlyOthers, d.ok(t, "dead", "retry", "2", "--wait", "1min"))
 }
 
 func TestDeadRetryWithoutAConsumer(t *testing.T) {

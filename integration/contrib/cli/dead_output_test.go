@@ -155,6 +155,7 @@ func TestDeadBody(t *testing.T) {
 	d.fails(t, 2, []string{"dead", "show", "--id", "a", "--body"}, "several match")
 	d.fails(t, 2, []string{"dead", "show", "5", "--body", "--json"}, "cannot be combined")
 	d.fails(t, 1, []string{"dead", "show", "6", "--body"}, "no dead letters match")
+	d.fails(t, 1, []string{"dead", "show", "1", "--body"}, "has no body", "--content --json")
 }
 
 func TestDeadTerminalEscapes(t *testing.T) {

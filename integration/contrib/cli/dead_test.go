@@ -213,7 +213,7 @@ func TestDeadWithoutTheTable(t *testing.T) {
 		assert.Empty(t, r.out)
 	}
 	cli.bash(t, r.errOut[strings.Index(r.errOut, "txidem migrate up"):])
-	assert.Equal(t, "no dead letters match\n", cli.ok(t, "dead", "stats", "--schema", "Ops; x"))
+	assert.Equal(t, "no dead letters\n", cli.ok(t, "dead", "stats", "--schema", "Ops; x"))
 	cli.fails(t, 5, []string{"dead", "list", "--schema", "missing"}, "check --schema")
 }
 
@@ -268,7 +268,7 @@ func TestDeadOnOtherConnections(t *testing.T) {
 			cli.fails(t, 1, strings.Fields("dead retry --cause exhausted --wait 1min"), "failed again")
 			assert.Contains(t, cli.ok(t, "dead", "list"), "still frozen")
 			assert.Equal(t, "3 letters discarded\n", cli.ok(t, "dead", "discard", "2", "3", "4"))
-			assert.Equal(t, result{errOut: "txidem: no dead letters match\n"}, cli.run(t, "dead", "list"))
+			assert.Equal(t, result{errOut: "txidem: no dead letters\n"}, cli.run(t, "dead", "list"))
 		})
 	}
 }

@@ -60,6 +60,7 @@ type selection struct {
 	store  *deadletter.Store
 	filter deadletter.Filter
 	now    time.Time // on the server, whose clock dates the letters
+	none   string    // what to say if no letter matches
 }
 
 // withLetters validates the filters, connects, and calls fn.
@@ -89,7 +90,15 @@ func (a *app) withLetters(c *cobra.Command, f *letterFlags, args []string, fn fu
 	if err != nil {
 		return err
 	}
-	return fn(selection{store: store, filter: filter, now: now})
+	exist, err := readValue[bool](c.Context(), pool, fmt.Sprintf(anyLetterQuery, a.letterTable()))
+	if err != nil {
+		return err
+	}
+	none := "no dead letters"
+	if exist { // a mistyped filter must not look like an empty list
+		none += f.ofConsumer() + " match, but there are others: check the filters"
+	}
+	return fn(selection{store: store, filter: filter, now: now, none: none})
 }
 
 // letterClock returns the server's time, or an error if the dead-letter table cannot be read.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/dustin/go-humanize/english"
 	"github.com/spf13/cobra"
@@ -14,8 +15,8 @@ import (
 const aboutChanges = `
 
 Without letter numbers or a filter, the command requires --all. These do not
-count as a filter: --consumer, --after, --limit, an --error without a letter or
-digit, a --since in or before 1970, and a --before less than a minute ago.
+count as a filter: --consumer, --source, --after, --limit, an --error without a
+letter or digit, a --since before 1971, and a --before less than a minute ago.
 Filters still apply with --all. It is not an error if no letter matches.
 
 The command commits in batches, and shows a progress bar on a terminal. After an
@@ -28,6 +29,7 @@ type letterChange struct {
 
 	flags letterFlags
 	done  string // such as "discarded"
+	note  string // why fewer letters matched than the operator may expect
 }
 
 func (l *letterChange) addFlags(c *cobra.Command) {
@@ -40,6 +42,11 @@ func (l *letterChange) apply(
 	ctx context.Context, s selection, bar *progress, change func(context.Context, deadletter.Filter) (int64, error),
 ) (err error) {
 	defer bar.end()
+	defer func() {
+		if err == nil {
+			l.note = s.shortfall(l.Letters)
+		}
+	}()
 	if l.DryRun {
 		l.Letters, err = s.count(ctx)
 		return err
@@ -76,6 +83,22 @@ func (l *letterChange) text(w *printer) {
 		would = "would be "
 	}
 	w.linef("%s%s %s%s", english.Plural(int(l.Letters), "letter", ""), l.flags.ofConsumer(), would, l.done)
+	if l.note != "" {
+		w.linef("%s", l.note)
+	}
+}
+
+// shortfall points out a selection that was probably mistyped.
+func (s selection) shortfall(matched int64) string {
+	named := int64(len(slices.Compact(slices.Sorted(slices.Values(s.filter.IDs)))))
+	switch {
+	case matched == 0:
+		return s.none
+	case matched < named && s.filter.Limit == 0:
+		return fmt.Sprintf("%d of the %d letter numbers did not match", named-matched, named)
+	default:
+		return ""
+	}
 }
 
 // count returns how many letters a change would affect.

@@ -107,11 +107,12 @@ func (f *letterFlags) ofConsumer() string {
 	return fmt.Sprintf(" of consumer %q", f.consumer)
 }
 
-// narrowed reports whether the filter is meant to leave out some letters. The consumer does not count, because a database often
-// has only one. Nor do the values that a script computes from unset variables: punctuation, the current time, the Unix epoch.
+// narrowed reports whether the filter is meant to leave out some letters. The consumer and the source do not count, because a
+// database often has only one. Nor do the values that a script computes from unset variables: punctuation, the current time, the
+// Unix epoch.
 func (s selection) narrowed() bool {
 	f := s.filter
-	return f.IDs != nil || f.MessageIDs != nil || f.Source != "" || f.Cause != "" ||
+	return f.IDs != nil || f.MessageIDs != nil || f.Cause != "" ||
 		strings.ContainsFunc(f.Error, func(r rune) bool { return unicode.IsLetter(r) || unicode.IsNumber(r) }) ||
 		f.Since.UTC().Year() > epochYear ||
 		!f.Before.IsZero() && s.now.Sub(f.Before) >= time.Minute

@@ -65,7 +65,7 @@ func (l *listing) print(c *cobra.Command, s selection) error {
 	case next != 0:
 		notef(c, "more letters match: use --after %d for the next page, or --all", next)
 	case l.printed == 0:
-		notef(c, "no dead letters%s match", l.flags.ofConsumer())
+		notef(c, "%s", s.none)
 	}
 	return cmp.Or(err, w.out.Flush())
 }

@@ -18,7 +18,8 @@ only with --content. Control characters and invalid UTF-8 are escaped. In JSON,
 these values and the ref are exact: a string if the value is valid UTF-8, null if
 it is absent, and otherwise {"base64": "..."}.
 
---body writes the exact body of one letter, and nothing else, to a file or pipe.` + aboutFilters
+--body writes the exact body of one letter, and nothing else, to a file or pipe.
+It exits with 1 if the letter has none: the fields of a Redis entry are headers.` + aboutFilters
 
 func newDeadShow(a *app) *cobra.Command {
 	l := &listing{app: a, text: printLetterDetails}
@@ -28,6 +29,7 @@ func newDeadShow(a *app) *cobra.Command {
 		Short: "Show dead letters in detail",
 		Long:  aboutDeadShow,
 		Example: `  txidem dead show --id payment-42 --content
+  txidem dead show --all --content --json > letters.json   # a complete copy
   txidem dead show 17 --body > message.bin`,
 		RunE: func(c *cobra.Command, args []string) error {
 			if body {
@@ -63,7 +65,7 @@ func (a *app) writeBody(c *cobra.Command, f *letterFlags, args []string, withCon
 			return err
 		}
 		if len(letters) == 0 {
-			return fail(No, "no dead letters%s match", f.ofConsumer())
+			return fail(No, "%s", s.none)
 		}
 		s.filter.After = letters[0].ID
 		next, err := s.continuation(c.Context(), s.filter)
@@ -72,6 +74,9 @@ func (a *app) writeBody(c *cobra.Command, f *letterFlags, args []string, withCon
 		}
 		if next != 0 && f.filter.Limit != 1 {
 			return usage("--body needs one letter, but several match: pass its number from txidem dead list")
+		}
+		if letters[0].Body == nil {
+			return fail(No, "letter %d has no body, as for a Redis entry or a Kafka tombstone: to save it, use --content --json", letters[0].ID)
 		}
 		_, err = c.OutOrStdout().Write(letters[0].Body)
 		return err

@@ -40,7 +40,7 @@ func newDeadStats(a *app) *cobra.Command {
 		RunE: func(c *cobra.Command, args []string) error {
 			f.limitTo(groupPage)
 			return a.withLetters(c, &f, args, func(s selection) error {
-				stats := &letterStats{now: s.now, ofConsumer: f.ofConsumer()}
+				stats := &letterStats{now: s.now, ofConsumer: f.ofConsumer(), none: s.none}
 				if err := stats.read(c.Context(), s); err != nil {
 					return err
 				}
@@ -60,6 +60,7 @@ type letterStats struct {
 
 	now        time.Time
 	ofConsumer string
+	none       string
 }
 
 // letterCount describes a set of letters. The times are null if there is no such letter.
@@ -126,7 +127,7 @@ func (l *letterStats) read(ctx context.Context, s selection) error {
 
 func (l *letterStats) text(w *printer) {
 	if l.Letters == 0 {
-		w.linef("no dead letters%s match", l.ofConsumer)
+		w.linef("%s", l.none)
 		return
 	}
 	w.linef("%s%s, %s marked for retry; the oldest failed %s ago", english.Plural(int(l.Letters), "dead letter", ""), l.ofConsumer,
