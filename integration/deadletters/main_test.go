@@ -63,7 +63,7 @@ func worldOn(t *testing.T, db *testdb.DB, pool *pgxpool.Pool) *world {
 
 func (w *world) newStore(cfg deadletter.Config) *deadletter.Store {
 	w.t.Helper()
-	cfg.PollInterval, cfg.Logger = cmp.Or(cfg.PollInterval, 10*time.Millisecond), slog.New(slog.DiscardHandler)
+	cfg.PollInterval, cfg.Logger = cmp.Or(cfg.PollInterval, 10*time.Millisecond), cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler))
 	store, err := deadletter.New(w.pool, &cfg)
 	require.NoError(w.t, err)
 	return store

@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"runtime"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -161,11 +163,16 @@ func TestHalfCommittedMessageIsNotDeletedAsADuplicate(t *testing.T) {
 	stop()
 	require.Equal(t, deadletter.CauseCommitted, w.only().Cause)
 
-	run(t, w.store, w.book())
+	var log strings.Builder
+	stop = run(t, w.newStore(deadletter.Config{Consumer: "ledger", Logger: slog.New(slog.NewTextHandler(&log, nil))}), w.book())
 	w.retry(all)
 	w.awaitNoneMarked()
+	stop()
 	require.Contains(t, w.only().Error, "only part of its work")
+	require.Contains(t, log.String(), "retry failed")
+	require.NotContains(t, log.String(), "succeeded")
 
+	run(t, w.store, w.book())
 	require.NoError(t, w.guard.Forget(t.Context(), "m1"))
 	w.retry(all)
 	w.awaitNoneMarked()

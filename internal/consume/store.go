@@ -87,13 +87,7 @@ func (c *Consumer) retryLetter(ctx context.Context, l deadletter.Letter) (err er
 	running, cancel := c.attemptContext(ctx)
 	defer cancel()
 	if panicked := c.contain(func() { err = c.Letters.Handle(running, l) }); panicked != nil {
-		err = panicked
-	}
-	attrs := []slog.Attr{slog.Int64("letter", l.ID), slog.String("id", l.MessageID)}
-	if err != nil {
-		c.Log(ctx, slog.LevelError, "retry of a dead letter failed", append(attrs, slog.Any("error", err))...)
-	} else {
-		c.Log(ctx, slog.LevelInfo, "dead letter processed", attrs...)
+		return panicked
 	}
 	return err
 }

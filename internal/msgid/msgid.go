@@ -8,7 +8,7 @@ import (
 	"unicode/utf8"
 )
 
-// MaxConsumer, in bytes, keeps the largest key far below the limit of an index entry.
+// MaxConsumer is the longest consumer name, in bytes. It keeps the largest key far below the limit of an index entry.
 const MaxConsumer = 255
 
 // Validate returns an error if PostgreSQL could not store s verbatim in a key column. The error's text has no subject.

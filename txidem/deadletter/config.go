@@ -44,7 +44,7 @@ type Config struct {
 	// renewed while the handler runs. Default 10 s ([DefaultLease]).
 	Lease time.Duration
 
-	// Logger receives the database errors that Run recovers from. Default slog.Default().
+	// Logger receives the result of each retry, and the database errors that Run recovers from. Default slog.Default().
 	Logger *slog.Logger
 }
 

@@ -3,6 +3,7 @@ package deadletter
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"sync"
 	"time"
 
@@ -85,9 +86,19 @@ func (l *lease) during(ctx context.Context, f func() error) error {
 	return f()
 }
 
-func (l *lease) remove(ctx context.Context) error { return l.end(ctx, removeSQL, pgx.NamedArgs{}) }
+func (l *lease) log(ctx context.Context, level slog.Level, text string, attrs ...slog.Attr) {
+	l.s.cfg.Logger.LogAttrs(ctx, level, "deadletter: "+text, append([]slog.Attr{
+		slog.String("source", l.letter.Source), slog.Int64("letter", l.letter.ID), slog.String("id", l.letter.MessageID),
+	}, attrs...)...)
+}
+
+func (l *lease) remove(ctx context.Context) error {
+	l.log(ctx, slog.LevelInfo, "retry succeeded")
+	return l.end(ctx, removeSQL, pgx.NamedArgs{})
+}
 
 func (l *lease) fail(ctx context.Context, failure error) error {
+	l.log(ctx, slog.LevelError, "retry failed; keeping the letter", slog.Any("error", failure))
 	text, committed := failure.Error(), errors.Is(failure, handlertx.ErrEnded)
 	return l.end(ctx, failSQL, pgx.NamedArgs{"error": storable(text, maxError), "error_pattern": pattern(text), "committed": committed})
 }

@@ -59,8 +59,8 @@ func (s *Store) putArgs(l Letter) (pgx.NamedArgs, error) {
 		size += len(part)
 	}
 	if size > s.cfg.MaxSize {
-		return nil, fmt.Errorf("%w: it has %d bytes, and Config.MaxSize is %d: raise that limit, or remove the message at the broker",
-			ErrTooLarge, size, s.cfg.MaxSize)
+		return nil, fmt.Errorf("%w: it has %d bytes, and Config.MaxSize is %d: raise that limit, or remove the message at the "+
+			"broker and restart the consumer", ErrTooLarge, size, s.cfg.MaxSize)
 	}
 	return pgx.NamedArgs{
 		"consumer": s.cfg.Consumer, "source": l.Source, "message_id": storable(l.MessageID, maxName),

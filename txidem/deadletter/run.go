@@ -91,8 +91,10 @@ func (s *Store) retryNext(ctx context.Context, sources []string, handle func(con
 	case ctx.Err() != nil:
 		return false, held.postpone(ctx, 0)
 	case class == fault.Outage, errors.Is(failure, txidem.ErrInFlight):
+		held.log(ctx, slog.LevelWarn, "retry postponed", slog.Any("error", failure))
 		return class != fault.Outage, held.postpone(ctx, s.cfg.Lease)
 	case class == fault.System && held.starts < maxStarts: // the message may be the cause, so the attempt counts
+		held.log(ctx, slog.LevelWarn, "retry postponed", slog.Any("error", failure))
 		return false, nil // the lease expires
 	default:
 		return true, held.fail(ctx, failure)

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"bufio"
 	"bytes"
 	"context"
 	"errors"
@@ -14,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/txidem/txidem-go/integration/harness/await"
+	"github.com/txidem/txidem-go/integration/harness/fixture"
 	"github.com/txidem/txidem-go/integration/harness/need"
 	"github.com/txidem/txidem-go/txidem/deadletter"
 )
@@ -98,6 +100,37 @@ func TestDeadRetryWithoutAConsumer(t *testing.T) {
 	r = d.interrupt(t, `SELECT count(retry_at) = 1101 FROM txidem_dead_letters`, "dead", "retry", "1200", "--wait", "1h")
 	assert.Equal(t, 130, r.code)
 	assert.Equal(t, "1 letter marked for retry\n", r.out)
+}
+
+func TestDeadRetryWaitsThroughAnOutage(t *testing.T) {
+	t.Parallel()
+	d := fourLetters(t)
+	path, err := binary()
+	require.NoError(t, err)
+	cmd := exec.CommandContext(t.Context(), path, "dead", "retry", "--all", "--wait", "1min")
+	cmd.Env = d.env
+	stderr, err := cmd.StderrPipe()
+	require.NoError(t, err)
+	require.NoError(t, cmd.Start())
+	await.Until(t, "a query of the wait", func() bool { // a lock holds the command's current query still
+		lock, err := d.pool.Begin(t.Context())
+		require.NoError(t, err)
+		defer func() { require.NoError(t, lock.Rollback(t.Context())) }()
+		_, err = lock.Exec(t.Context(), `LOCK TABLE txidem_dead_letters`)
+		require.NoError(t, err)
+		await.Until(t, "a query", func() bool { return d.db.Holds(t, `SELECT EXISTS (`+waiting+`)`) })
+		return d.db.Holds(t, `SELECT EXISTS (`+waiting+` AND query LIKE 'SELECT consumer, source%')`)
+	})
+
+	w := &fixture.World{T: t, DB: d.db}
+	w.AllowConnections(false)
+	alter(t, d.pool, `SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE datname = current_database() AND application_name = 'txidem'`)
+	line, err := bufio.NewReader(stderr).ReadString('\n')
+	w.AllowConnections(true)
+	require.NoError(t, err)
+	assert.Contains(t, line, "still waiting")
+	alter(t, d.pool, `DELETE FROM txidem_dead_letters`)
+	require.NoError(t, cmd.Wait())
 }
 
 func TestDeadRetryWarnsOfAStall(t *testing.T) {

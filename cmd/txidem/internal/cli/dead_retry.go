@@ -18,8 +18,9 @@ consumer's retention, a letter is rejected as too old if its message time is
 known. Otherwise it runs, and an expired record cannot prevent a second effect.
 
 With --wait, the command waits until none of the letters is marked. It exits with
-1 if any failed again, and with 6 if some are still marked when the time is up.
-They stay marked after a timeout or an interrupt.` + aboutChanges + aboutFilters
+1 if any failed again. When the time is up, it exits with 6 if some are still
+marked, or with 4 if the database is unavailable. They stay marked, also after an
+interrupt.` + aboutChanges + aboutFilters
 
 // letterRetry is the answer of txidem dead retry.
 type letterRetry struct {

@@ -58,7 +58,7 @@ func (w *retryWatch) wait(c *cobra.Command, bar *progress, timeout time.Duration
 	defer stall.Stop()
 	var finished, done int64 // letters in the finished batches, and in all
 	for pending := w.batches; len(pending) > 0 && time.Now().Before(deadline); {
-		state, err := w.tally(ctx, pending[:1])
+		state, err := w.tallyUntil(c, deadline, pending[:1])
 		if err != nil {
 			return nil, err
 		}
@@ -74,17 +74,32 @@ func (w *retryWatch) wait(c *cobra.Command, bar *progress, timeout time.Duration
 		select {
 		case <-stall.C:
 			bar.end()
-			notef(c, "warning: the next letters are still marked after %s: is a consumer running for their source?", retryStall)
+			notef(c, "warning: the next letters are still marked after %s: is a consumer running for their source? "+
+				"If so, look for postponed retries in its log", retryStall)
 		case <-ctx.Done(): // the next query fails
 		case <-time.After(retryPoll):
 		}
 	}
-	result, err := w.tally(ctx, w.batches)
+	result, err := w.tallyUntil(c, deadline, w.batches)
 	if err != nil {
 		return nil, err
 	}
 	result.Resolved = w.total - result.FailedAgain - result.Marked
 	return &result, nil
+}
+
+// tallyUntil repeats tally while the database is unavailable, as the consumers repeat their retries.
+func (w *retryWatch) tallyUntil(c *cobra.Command, deadline time.Time, batches [][]int64) (retryResult, error) {
+	for warned := false; ; warned = true {
+		r, err := w.tally(c.Context(), batches)
+		if codeOf(err) != Unreachable || time.Now().After(deadline) {
+			return r, err
+		}
+		if !warned {
+			notef(c, "warning: the database is unavailable; still waiting")
+		}
+		time.Sleep(retryPoll)
+	}
 }
 
 // tally counts the letters of these batches that are still in the table.

@@ -131,7 +131,7 @@ func TestLettersFollowTheirTopicAndGroup(t *testing.T) {
 			await.Until(t, "the retry", func() bool { return len(s.Letters()) < 3 })
 			require.NoError(t, stop())
 			require.Equal(t, []string{"refused"}, calls.of(0))
-			require.Equal(t, []bool{true, true}, []bool{letterOf(t, s, q.source(foreign)).Marked, letterOf(t, s, q.source(q.name) + "/other").Marked})
+			require.Equal(t, []bool{true, true}, []bool{letterOf(t, s, q.source(foreign)).Marked, letterOf(t, s, q.source(q.name)+"/other").Marked})
 		}
 	})
 }
