@@ -21,5 +21,5 @@ func TestDashboardFitsSchema(t *testing.T) {
 	var d dashboard.Dashboard
 	require.Empty(t, d.UnmarshalJSONStrict(text)) // which returns an empty list of errors, and not nil
 	require.Empty(t, d.Validate())
-	require.Len(t, d.Panels, 11)
+	require.Len(t, d.Panels, 13)
 }
