@@ -8,8 +8,8 @@ import (
 
 const aboutDeadDiscard = `Delete dead letters without processing them. A letter is the only copy of its
 message, so this cannot be undone: check with --dry-run first, and save a copy
-with txidem dead show --content --json. A retry that is already in progress can
-still take effect.
+with txidem dead show --all --content --json. A retry that is already in progress
+can still take effect.
 
 Letters never expire on their own. To limit how long their personal data is kept,
 run txidem dead discard --before 30d from cron.` + aboutChanges + aboutFilters
