@@ -124,6 +124,9 @@ func (c *Consumer) Release() { <-c.slots }
 
 // Sleep waits for d. It returns false when ctx has ended.
 func Sleep(ctx context.Context, d time.Duration) bool {
+	if d <= 0 { // under synctest, concurrent selects on expired timers can crash the race detector (Go 1.26)
+		return ctx.Err() == nil
+	}
 	select {
 	case <-ctx.Done():
 	case <-time.After(d):
