@@ -4,11 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"reflect"
 	"time"
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/txidem/txidem-go/internal/dbconn"
 	"github.com/txidem/txidem-go/internal/pgerr"
 	"github.com/txidem/txidem-go/internal/sqlgen"
 )
@@ -20,7 +20,7 @@ type DB interface {
 
 // notNil finds a nil pointer in db too: what a New returns beside its error is usually passed on as one.
 func notNil(db DB) error {
-	if v := reflect.ValueOf(db); !v.IsValid() || v.Kind() == reflect.Pointer && v.IsNil() {
+	if dbconn.IsNil(db) {
 		return errors.New("migrations: db must be a pool or a connection, got nil")
 	}
 	return nil

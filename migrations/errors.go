@@ -81,7 +81,6 @@ func (c Config) explain(doing string, err error) error {
 
 // SQLSTATEs with a next step of their own.
 const (
-	invalidSchemaName = "3F000"
 	undefinedTable    = "42P01"
 	lockNotAvailable  = "55P03"
 	duplicateTable    = "42P07"
@@ -95,7 +94,7 @@ func (c Config) hint(err error) string {
 		return ""
 	}
 	switch pgErr.SQLState() {
-	case invalidSchemaName:
+	case pgerr.InvalidSchemaName:
 		return fmt.Sprintf(": schema %q does not exist: create it first", c.Schema)
 	case undefinedTable:
 		return fmt.Sprintf(": table %q in schema %q was migrated but no longer exists: restore it, or drop its version table too",

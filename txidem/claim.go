@@ -31,7 +31,7 @@ import (
 // Under synchronous replication, commit after a Duplicate too, and ack only if the commit succeeds; see docs/replication.md.
 // If the transaction is on a standby, as after a failover, ClaimTx resets the Guard's pool.
 func (g *Guard) ClaimTx(ctx context.Context, tx pgx.Tx, id string, opts ...Option) (Outcome, error) {
-	if isNil(tx) {
+	if dbconn.IsNil(tx) {
 		return 0, errors.New("txidem: ClaimTx needs a transaction, got nil")
 	}
 	if err := g.ready(); err != nil {
@@ -53,7 +53,7 @@ type SQLTx interface {
 // ClaimSQL is [Guard.ClaimTx] for a database/sql transaction, with any PostgreSQL driver that takes $1 placeholders. It does
 // not call Commit.
 func (g *Guard) ClaimSQL(ctx context.Context, tx SQLTx, id string, opts ...Option) (Outcome, error) {
-	if isNil(tx) {
+	if dbconn.IsNil(tx) {
 		return 0, errors.New("txidem: ClaimSQL needs a transaction, got nil")
 	}
 	if err := g.ready(); err != nil {

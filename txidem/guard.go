@@ -5,7 +5,6 @@ import (
 	"context"
 	"database/sql"
 	"errors"
-	"reflect"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
@@ -43,7 +42,7 @@ type Guard struct {
 // New returns a Guard over a pgx pool, or a [*ConfigError] if cfg is invalid. It does not connect: call [Guard.Check] to verify
 // the table and the server.
 func New(db DB, cfg *Config) (*Guard, error) {
-	if isNil(db) {
+	if dbconn.IsNil(db) {
 		return nil, errors.New("txidem: New needs a pool, got nil")
 	}
 	return newGuard(dbconn.Pool{Pgx: db}, cfg)
@@ -94,10 +93,4 @@ func (g *Guard) readyForPgx() error {
 	}
 	return handlertx.Setup("txidem: a Guard from NewSQL cannot begin a pgx transaction: " +
 		"use RunSQL, use ClaimSQL in your own transaction, or create the Guard with New")
-}
-
-// isNil also detects a nil pointer in an interface, such as the transaction of a failed Begin.
-func isNil(v any) bool {
-	r := reflect.ValueOf(v)
-	return v == nil || r.Kind() == reflect.Pointer && r.IsNil()
 }

@@ -61,7 +61,7 @@ var (
 func WrapSeen[M any](
 	s Store, id func(M) string, h func(context.Context, M) error, opts ...Option,
 ) func(context.Context, M) error {
-	if isNil(s) || id == nil || h == nil {
+	if dbconn.IsNil(s) || id == nil || h == nil {
 		panic("txidem: WrapSeen needs a store, an id function and a handler")
 	}
 	set := mustSeenSet("WrapSeen", s, opts)
@@ -79,7 +79,7 @@ func WrapSeen[M any](
 func WrapClaim[M any](
 	s ClaimingStore, id func(M) string, h func(context.Context, M) error, opts ...Option,
 ) func(context.Context, M) error {
-	if isNil(s) || id == nil || h == nil {
+	if dbconn.IsNil(s) || id == nil || h == nil {
 		panic("txidem: WrapClaim needs a store, an id function and a handler")
 	}
 	set := mustSeenSet("WrapClaim", s, opts)

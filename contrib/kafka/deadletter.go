@@ -69,13 +69,8 @@ func (p *partition) deadLetter(ctx context.Context, d *delivery) error {
 
 // tryDeadLetter makes one attempt at the configured destination.
 func (p *partition) tryDeadLetter(ctx context.Context, d *delivery, v consume.Verdict) (consume.Verdict, error) {
-	if p.c.policy.DeadLetterStore == nil {
-		return d.DeadLetter(ctx, v, func(ctx context.Context, reason string) error { return p.store(ctx, d, reason) })
-	}
-	p.mu.Lock()
-	id := p.id
-	p.mu.Unlock()
-	return d.Store(ctx, v, storable{record: d.record, group: p.c.subscription.group, topic: id})
+	return d.Store(ctx, v, storable{record: d.record, p: p},
+		func(ctx context.Context, reason string) error { return p.store(ctx, d, reason) })
 }
 
 // store gives the letter a new timestamp, because Kafka measures retention from it.

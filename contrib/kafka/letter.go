@@ -38,13 +38,12 @@ var errIncomplete = txidem.Permanent(errors.New("kafkatx: the letter lacks a val
 // storable implements consume.Storable.
 type storable struct {
 	record *kgo.Record
-	group  string
-	topic  topicID
+	p      *partition
 }
 
 func (s storable) Letter(context.Context) (deadletter.Letter, error) {
 	r := s.record
-	l := deadletter.Letter{Source: letterSource(r.Topic, s.group), Ref: s.ref(), Key: r.Key, Body: r.Value}
+	l := deadletter.Letter{Source: letterSource(r.Topic, s.p.c.subscription.group), Ref: s.ref(), Key: r.Key, Body: r.Value}
 	for _, h := range r.Headers {
 		l.Headers = append(l.Headers, deadletter.Field{Name: h.Key, Value: h.Value})
 	}
@@ -63,10 +62,13 @@ func (s storable) Letter(context.Context) (deadletter.Letter, error) {
 // ref includes the topic's id, as Kafka's tools print it, because a re-created topic reuses the offsets.
 func (s storable) ref() string {
 	ref := fmt.Sprintf("%d/%d", s.record.Partition, s.record.Offset)
-	if s.topic.uuid == [16]byte{} {
+	s.p.mu.Lock()
+	topic := s.p.id
+	s.p.mu.Unlock()
+	if topic.uuid == [16]byte{} {
 		return ref
 	}
-	return ref + "@" + base64.RawURLEncoding.EncodeToString(s.topic.uuid[:])
+	return ref + "@" + base64.RawURLEncoding.EncodeToString(topic.uuid[:])
 }
 
 // restore rebuilds the record of a letter. It does not guess a position or a time, because a handler may derive its id from them.

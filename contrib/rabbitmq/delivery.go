@@ -106,19 +106,12 @@ func (d *delivery) requeue(ctx context.Context, tries int, delay time.Duration) 
 	if d.frame.excess(msg, 0) == 0 {
 		return d.replace(ctx, func() error { return d.publish(ctx, d.queue, msg) })
 	}
-	return d.replace(ctx, func() error { return d.deadLetterOversized(ctx) })
-}
-
-func (d *delivery) deadLetterOversized(ctx context.Context) (err error) {
-	reported := d.policy.Receive(consume.Receipt{Attrs: d.attrs()})
-	defer reported.Close()
-	v := consume.Verdict{Err: txidem.Permanent(errHeadersTooLarge)}
-	if d.policy.DeadLetterStore != nil {
-		_, err = reported.Store(ctx, v, d)
-	} else {
-		_, err = reported.DeadLetter(ctx, v, d.DeadLetter)
-	}
-	return err
+	return d.replace(ctx, func() error {
+		reported := d.policy.Receive(consume.Receipt{Attrs: d.attrs()})
+		defer reported.Close()
+		_, err := reported.Store(ctx, consume.Verdict{Err: txidem.Permanent(errHeadersTooLarge)}, d, d.DeadLetter)
+		return err
+	})
 }
 
 func (d *delivery) retry(tries int) amqp.Publishing {

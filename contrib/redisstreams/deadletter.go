@@ -88,14 +88,11 @@ func (e *entry) rescue(ctx context.Context, last consume.Verdict) error {
 	delivery := e.policy.Receive(consume.Receipt{Attrs: []slog.Attr{slog.String("id", e.msg.ID)}})
 	defer delivery.Close()
 	verdict := consume.Verdict{Err: txidem.Permanent(cause), Committed: last.Committed}
-	var err error
-	if e.cfg.DeadLetterStore == nil {
-		_, err = delivery.DeadLetter(ctx, verdict, e.move)
-	} else if _, err = delivery.Store(ctx, verdict, e); err == nil {
-		_ = e.Ack(ctx) // only Redis 6.2 still lists the entry as pending; at worst it is logged as lost
-	}
-	if err != nil {
+	if _, err := delivery.Store(ctx, verdict, e, e.move); err != nil {
 		return fmt.Errorf("%w, and is lost when this consumer stops: %w", errTrimmed, err)
+	}
+	if e.cfg.DeadLetterStore != nil { // move acks by itself
+		_ = e.Ack(ctx) // only Redis 6.2 still lists the entry as pending; at worst it is logged as lost
 	}
 	return nil
 }

@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/txidem/txidem-go/internal/retry"
 	"github.com/txidem/txidem-go/txidem"
 )
 
@@ -123,13 +124,4 @@ func (c *Consumer) Acquire(ctx context.Context) bool {
 func (c *Consumer) Release() { <-c.slots }
 
 // Sleep waits for d. It returns false when ctx has ended.
-func Sleep(ctx context.Context, d time.Duration) bool {
-	if d <= 0 { // under synctest, concurrent selects on expired timers can crash the race detector (Go 1.26)
-		return ctx.Err() == nil
-	}
-	select {
-	case <-ctx.Done():
-	case <-time.After(d):
-	}
-	return ctx.Err() == nil
-}
+func Sleep(ctx context.Context, d time.Duration) bool { return retry.Sleep(ctx, d) }

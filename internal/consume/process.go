@@ -137,7 +137,8 @@ func (j *job) settle(ctx context.Context) (done bool) {
 		})
 	case DeadLetter:
 		var err error
-		j.keepAlive(context.WithoutCancel(ctx), func() { j.verdict, err = j.deadLetter(ctx) })
+		m, _ := j.message.(Storable) // the adapters of earlier releases have no store, and do not implement it
+		j.keepAlive(context.WithoutCancel(ctx), func() { j.verdict, err = j.Store(ctx, j.verdict, m, j.message.DeadLetter) })
 		if err != nil {
 			return errors.Is(err, ErrLost)
 		}
@@ -145,13 +146,6 @@ func (j *job) settle(ctx context.Context) (done bool) {
 	}
 	j.send(ctx, "ack failed; the message will be redelivered", j.message.Ack)
 	return true
-}
-
-func (j *job) deadLetter(ctx context.Context) (Verdict, error) {
-	if m, ok := j.message.(Storable); ok && j.c.DeadLetterStore != nil {
-		return j.Store(ctx, j.verdict, m)
-	}
-	return j.DeadLetter(ctx, j.verdict, j.message.DeadLetter)
 }
 
 // send makes a request to the broker and reports whether it succeeded.

@@ -31,8 +31,13 @@ type Letters struct {
 // ErrTwoDestinations is the error for a Config with both DeadLetter and DeadLetterStore.
 var ErrTwoDestinations = &txidem.ConfigError{Field: "DeadLetterStore", Problem: "is set together with DeadLetter: remove one of them"}
 
-// Store is [Delivery.DeadLetter] for a consumer with a DeadLetterStore.
-func (d *Delivery) Store(ctx context.Context, v Verdict, m Storable) (Verdict, error) {
+// Store is [Delivery.DeadLetter] for the configured destination: it puts m in the DeadLetterStore, or without one calls publish.
+func (d *Delivery) Store(
+	ctx context.Context, v Verdict, m Storable, publish func(ctx context.Context, reason string) error,
+) (Verdict, error) {
+	if d.c.DeadLetterStore == nil {
+		return d.DeadLetter(ctx, v, publish)
+	}
 	return d.DeadLetter(ctx, v, func(ctx context.Context, _ string) error {
 		l, err := m.Letter(ctx)
 		if err != nil {

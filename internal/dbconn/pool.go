@@ -29,6 +29,12 @@ type Pool struct {
 	Prepare func(context.Context, Querier) error
 }
 
+// IsNil also detects a nil pointer in an interface, such as the pool of a failed New or the transaction of a failed Begin.
+func IsNil(v any) bool {
+	r := reflect.ValueOf(v)
+	return v == nil || r.Kind() == reflect.Pointer && r.IsNil()
+}
+
 // ID is equal for Pools over the same driver pool.
 func (p *Pool) ID() handlerctx.PoolID {
 	switch {

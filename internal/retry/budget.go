@@ -79,6 +79,9 @@ func (b *Budget) Pause(d Decision) time.Duration {
 
 // Sleep waits for d, and returns false if ctx has ended.
 func Sleep(ctx context.Context, d time.Duration) bool {
+	if d <= 0 { // under synctest, concurrent selects on expired timers can crash the race detector (Go 1.26)
+		return ctx.Err() == nil
+	}
 	timer := time.NewTimer(d)
 	defer timer.Stop()
 	select {

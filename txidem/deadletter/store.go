@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"reflect"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -37,7 +36,7 @@ type Store struct {
 
 // New returns a Store, or a *txidem.ConfigError if cfg is invalid. It does not connect; see [Store.Check].
 func New(db txidem.DB, cfg *Config) (*Store, error) {
-	if v := reflect.ValueOf(db); !v.IsValid() || v.Kind() == reflect.Pointer && v.IsNil() {
+	if dbconn.IsNil(db) {
 		return nil, errors.New("deadletter: New needs a pool, got nil")
 	}
 	c := cmp.Or(cfg, &Config{}).withDefaults()

@@ -82,15 +82,16 @@ func (a *app) withLetters(c *cobra.Command, f *letterFlags, args []string, fn fu
 	if err != nil {
 		return err
 	}
-	now, err := a.letterClock(c.Context(), pool)
+	exist, err := a.anyLetter(c.Context(), pool)
 	if err != nil {
 		return err
 	}
+	micros, err := readValue[int64](c.Context(), pool, letterClockQuery)
+	if err != nil {
+		return err
+	}
+	now := time.UnixMicro(micros)
 	filter, err := f.at(now)
-	if err != nil {
-		return err
-	}
-	exist, err := readValue[bool](c.Context(), pool, fmt.Sprintf(anyLetterQuery, a.letterTable()))
 	if err != nil {
 		return err
 	}
@@ -101,9 +102,9 @@ func (a *app) withLetters(c *cobra.Command, f *letterFlags, args []string, fn fu
 	return fn(selection{store: store, filter: filter, now: now, none: none})
 }
 
-// letterClock returns the server's time, or an error if the dead-letter table cannot be read.
-func (d *database) letterClock(ctx context.Context, pool *pgxpool.Pool) (time.Time, error) {
-	micros, err := readValue[int64](ctx, pool, fmt.Sprintf(letterClockQuery, d.letterTable()))
+// anyLetter reports whether the dead-letter table has a row, or explains why it cannot be read.
+func (d *database) anyLetter(ctx context.Context, pool *pgxpool.Pool) (bool, error) {
+	exist, err := readValue[bool](ctx, pool, fmt.Sprintf(anyLetterQuery, d.letterTable()))
 	switch pgerr.State(err) {
 	case pgerr.UndefinedTable:
 		err = fail(Unknown, "table %s does not exist: check --schema and the database name. If another tool runs your migrations, "+
@@ -113,7 +114,7 @@ func (d *database) letterClock(ctx context.Context, pool *pgxpool.Pool) (time.Ti
 		err = fmt.Errorf("%w: the role needs USAGE on the schema and SELECT on %s, and UPDATE to retry or DELETE to discard",
 			err, d.letterTable())
 	}
-	return time.UnixMicro(micros), err
+	return exist, err
 }
 
 // letterTable returns the quoted name of the dead-letter table.

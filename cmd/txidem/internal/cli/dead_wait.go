@@ -15,7 +15,7 @@ const (
 	retryStall = 10 * time.Second // without progress, before a warning
 )
 
-// retryResult is what became of the marked letters.
+// retryResult counts the outcomes of the marked letters.
 type retryResult struct {
 	Resolved    int64 `json:"resolved"` // no longer in the table: processed, a duplicate, or discarded meanwhile
 	FailedAgain int64 `json:"failed_again"`

@@ -75,7 +75,7 @@ func (a *app) down(
 
 // checkNoLetters explains the refusal in advance, also in a dry run. The migration itself checks again under its lock.
 func (a *app) checkNoLetters(ctx context.Context, pool *pgxpool.Pool) error {
-	remain, err := readValue[bool](ctx, pool, fmt.Sprintf(anyLetterQuery, a.letterTable()))
+	remain, err := a.anyLetter(ctx, pool)
 	if err != nil {
 		return fmt.Errorf("checking for dead letters: %w", err)
 	}

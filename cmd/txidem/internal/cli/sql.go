@@ -110,9 +110,8 @@ const nowQuery = `SELECT floor(extract(epoch FROM now()))::int8`
 // anyLetterQuery reports whether the dead-letter table %s has a row.
 const anyLetterQuery = `SELECT EXISTS (SELECT FROM %s)`
 
-// letterClockQuery returns the server's time in Unix microseconds. It names the dead-letter table %s, and so fails if that is
-// missing or locked.
-const letterClockQuery = `SELECT (extract(epoch FROM now()) * 1e6)::int8 WHERE NOT EXISTS (SELECT FROM %s WHERE false)`
+// letterClockQuery returns the server's time in Unix microseconds.
+const letterClockQuery = `SELECT (extract(epoch FROM now()) * 1e6)::int8`
 
 // render fills in the table's name, and the expressions that depend on its layout.
 func render(query string, c *txidem.Config) string {

@@ -1,5 +1,5 @@
 // Package demo works one queue of charge commands three times, each time with another handler, kills workers while
-// they do it, and counts what became of the charges and of the receipts. It ends by retrying the dead letters of a
+// they do it, and counts the duplicate and lost charges and receipts. It ends by retrying the dead letters of a
 // buggy release.
 package demo
 

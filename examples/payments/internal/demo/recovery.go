@@ -7,7 +7,7 @@ import (
 	"github.com/txidem/txidem-go/examples/payments/internal/worker"
 )
 
-// Recovery is what became of the payments that a buggy release dead-lettered.
+// Recovery is the outcome for the payments that a buggy release dead-lettered.
 type Recovery struct {
 	payments      int
 	before, after snapshot // the retry
