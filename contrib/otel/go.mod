@@ -4,7 +4,7 @@ go 1.25.0
 
 require (
 	github.com/jackc/pgx/v5 v5.13.0
-	github.com/txidem/txidem-go v0.0.0-20261226032811-8d01c8796cf9
+	github.com/txidem/txidem-go v0.0.0-20261226035136-af368a28d9a9
 	go.opentelemetry.io/otel v1.46.0
 	go.opentelemetry.io/otel/metric v1.46.0
 	go.opentelemetry.io/otel/trace v1.46.0

@@ -7,7 +7,7 @@ require (
 	github.com/riverqueue/river v0.44.1
 	github.com/riverqueue/river/riverdriver/riverpgxv5 v0.44.1
 	github.com/riverqueue/river/rivertype v0.44.1
-	github.com/txidem/txidem-go v0.0.0-20261226032811-8d01c8796cf9
+	github.com/txidem/txidem-go v0.0.0-20261226035136-af368a28d9a9
 )
 
 require (

@@ -7,7 +7,7 @@ require (
 	github.com/aws/aws-sdk-go-v2/service/sqs v1.53.0
 	github.com/aws/smithy-go v1.28.9
 	github.com/jackc/pgx/v5 v5.13.0
-	github.com/txidem/txidem-go v0.0.0-20261226032811-8d01c8796cf9
+	github.com/txidem/txidem-go v0.0.0-20261226035136-af368a28d9a9
 )
 
 require (

@@ -23,7 +23,7 @@ require (
 	github.com/twmb/franz-go v1.21.7
 	github.com/twmb/franz-go/pkg/kadm v1.18.0
 	github.com/twmb/franz-go/pkg/kfake v0.0.0-20260421215025-4e7a1e1569ac
-	github.com/txidem/txidem-go v0.0.0-20261226032811-8d01c8796cf9
+	github.com/txidem/txidem-go v0.0.0-20261226035136-af368a28d9a9
 	github.com/txidem/txidem-go/contrib/kafka v0.0.0
 	github.com/txidem/txidem-go/contrib/nats v0.0.0
 	github.com/txidem/txidem-go/contrib/rabbitmq v0.0.0

@@ -52,7 +52,7 @@ require (
 	github.com/twmb/franz-go/pkg/kadm v1.18.0
 	github.com/twmb/franz-go/pkg/kfake v0.0.0-20260421215025-4e7a1e1569ac
 	github.com/twmb/franz-go/pkg/kmsg v1.14.0
-	github.com/txidem/txidem-go v0.0.0-20261226032811-8d01c8796cf9
+	github.com/txidem/txidem-go v0.0.0-20261226035136-af368a28d9a9
 	github.com/txidem/txidem-go/contrib/http v0.0.0-00010101000000-000000000000
 	github.com/txidem/txidem-go/contrib/kafka v0.0.0-00010101000000-000000000000
 	github.com/txidem/txidem-go/contrib/nats v0.0.0-00010101000000-000000000000

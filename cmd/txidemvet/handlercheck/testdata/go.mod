@@ -11,7 +11,7 @@ replace (
 require (
 	github.com/jackc/pgx/v5 v5.13.0
 	github.com/riverqueue/river v0.44.1
-	github.com/txidem/txidem-go v0.0.0-20261226032811-8d01c8796cf9
+	github.com/txidem/txidem-go v0.0.0-20261226035136-af368a28d9a9
 	github.com/txidem/txidem-go/contrib/http v0.0.0
 	github.com/txidem/txidem-go/contrib/river v0.0.0
 )
